@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # A front door to Meson: `make run` gives a mounted volume, `make test` proves the tree.
 .DEFAULT_GOAL := all
-.PHONY: all run stop demo test test-all test-rest test-slice coverage mutants upgrade chaos accidents reconcile guest kubernetes arm64 image manifests sim determinism bench failover fuzz soak clean install uninstall deb bundle test-bundle format lint sanitize tsan deps help
+.PHONY: all run stop demo test test-all test-rest test-slice coverage mutants upgrade chaos accidents reconcile guest kubernetes arm64 image manifests sim planted determinism bench failover fuzz soak clean install uninstall deb bundle test-bundle format lint sanitize tsan deps help
 
 BUILD  := build
 HOME_DIR := $(CURDIR)/.pactfs
@@ -87,8 +87,13 @@ fuzz: ## the decoders under libFuzzer, FUZZ_SECONDS each (default 60)
 	@scripts/deps build test fuzz
 	@scripts/fuzz
 
-sim: all ## search for faults with unused seeds and random contracts, for MINUTES (default 10); SIM=--help lists the options
-	@scripts/search $(if $(filter --quota --report,$(SIM)),$(MINUTES:%=--minutes %),--minutes $(or $(MINUTES),10)) $(SIM)
+sim: all ## search for new faults of strong, for MINUTES (default 10); SIM=--help lists the other subjects
+	@scripts/search $(MINUTES:%=--minutes %) $(SIM)
+
+planted: ## measure the search: the processor time in which it finds each planted fault
+	@scripts/deps build test
+	@scripts/build $(BUILD) tests/sim/pactfs-instrumented
+	@tests/sim/planted.py $(BUILD)/tests/sim/pactfs-instrumented $(PLANTED)
 
 coverage: ## the simulator's line coverage by folder; COVERAGE=--help lists the options
 	@scripts/deps build test

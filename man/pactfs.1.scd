@@ -1725,6 +1725,8 @@ See _docs/uses/kubernetes.md_.
 		list the scenarios
 	*--contract* _PRESET_|_FILE_|_KEY_=_VALUE_
 		simulate a volume with this contract; can be repeated
+	*--search*
+		search for faults with short, dense runs (default: strong, for a minute)
 	*--seeds* _A_-_B_
 		the seeds (default: 1-100); *--seed* N runs one
 	*--minutes* _M_

@@ -31,7 +31,7 @@ EVERY = 0  # in place of a slice: the test runs in all of them
 # The job that each slice has besides its share of the tests. .ci/run gives slice 3 Debian 13.
 SIMULATOR_SLICE, SANITIZER_SLICE, LINTER_SLICE = 1, 2, 4
 SIMULATOR = 'sim'  # the suite that needs the instrumented build
-ALWAYS = {'linters', 'compat'}
+ALWAYS = {'linters', 'compat', 'search'}
 QUICK = {'lint', 'unit', 'corpus', 'quick'}
 SANITIZED = {'unit', 'fuzz', 'sanitized'}
 RELEASES = 'releases'  # these tests build the released programs, which takes too long outside a soak

@@ -97,6 +97,9 @@ static bool take_numbers(const struct arguments *arguments, struct sim_options *
         !option_number(arguments, &(struct option_range){"--patience", 1, 86400}, &patience))
         return false;
     o->jobs = (unsigned)jobs;
+    if (o->search && !hours && !minutes && !option_given(arguments, "--seeds") &&
+        !option_given(arguments, "--seed"))
+        minutes = 1;
     o->limit_ns = (hours * 60 + minutes) * 60 * SECOND_NS;
     o->patience_ns = patience * SECOND_NS;
     return true;
@@ -110,6 +113,7 @@ static bool take_options(const struct arguments *arguments, struct sim_options *
     o->trace = option_given(arguments, "--trace");
     o->shrink = !option_given(arguments, "--no-shrink") && !o->transcript;
     o->keep_going = option_given(arguments, "--keep-going");
+    o->search = option_given(arguments, "--search");
     o->list = option_given(arguments, "--list");
     o->json = option_given(arguments, "--json");
     o->marks = option_given(arguments, "--marks");
@@ -126,6 +130,11 @@ static bool take_options(const struct arguments *arguments, struct sim_options *
         complain("--transcript is of one run and for people: add --seed N, leave --json out");
         return false;
     }
+    if (o->search && (o->transcript || o->history || o->svg)) {
+        complain(
+            "--search makes many runs; to look at one, use the command that its failure prints");
+        return false;
+    }
     return !o->mutant || mutant_switch_on(o->mutant);
 }
 
@@ -136,10 +145,10 @@ static bool take_contract(const struct arguments *arguments, struct contract *co
     for (unsigned i = 0; i < arguments->given_count; i++)
         if (strcmp(arguments->given[i].option->name, "--contract") == 0)
             o->contract_words[o->contract_count++] = arguments->given[i].value;
+    if (o->search && !o->contract_count && !arguments->words[0])
+        o->contract_words[o->contract_count++] = "strong"; /* what contract_option gives then */
     o->contract = o->contract_count ? contract : NULL;
-    if (o->contract && contract_option(arguments, contract) != EXIT_DONE)
-        return false;
-    return true;
+    return !o->contract || contract_option(arguments, contract) == EXIT_DONE;
 }
 
 /* --- one run, or the first failure --- */
@@ -256,7 +265,7 @@ static int run_tasks(struct tasks *tasks, const struct sim_options *o)
         free(ending);
         return EXIT_FAILED;
     }
-    enum drive_end end = drive(workers, tasks, o);
+    enum drive_end end = (o->search ? explore : drive)(workers, tasks, o);
     bool look = o->first == o->last && tasks->count == 1 && (o->transcript || o->history);
     if (end == DRIVE_OVER)
         ending->task = task_to_tell(tasks, o);
@@ -283,7 +292,7 @@ int command_sim(const struct arguments *arguments)
     }
     if (!take_options(arguments, &options) || !take_contract(arguments, &contract, &options))
         return EXIT_USAGE;
-    int code = tasks_find(arguments->words, options.contract, &tasks);
+    int code = tasks_find(arguments->words, &options, &tasks);
     if (code == EXIT_DONE && options.list)
         report_list(&tasks);
     else if (code == EXIT_DONE)

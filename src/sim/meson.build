@@ -7,6 +7,9 @@ sim_sources += files('scenario/scenario.c', 'scenario/scenario_contract.c', 'sce
   'scenario/scenario_print.c', 'scenario/scenario_vary.c', 'scenario/scenario_words.c', 'scenario/shrink.c')
 sim_sources += files('run/run.c', 'run/run_check.c', 'run/run_clients.c', 'run/run_faults.c', 'run/run_network.c',
   'run/systems.c')
+# the search for faults, and the observer that judges each step of its runs
+sim_sources += files('scenario/strike.c', 'run/run_strikes.c', 'search/plan.c', 'search/search.c', 'search/subjects.c')
+sim_sources += files('observer/events.c', 'observer/invariants.c', 'observer/observer.c', 'observer/records.c', 'observer/state.c')
 # acts of a history as operations of the file service
 sim_sources += files('acts/acts.c', 'acts/acts_ops.c', 'acts/acts_text.c', 'acts/look.c',
   'acts/rot.c', 'acts/share.c')
@@ -20,7 +23,7 @@ sim_sources += files('cluster/append_watch.c', 'cluster/cluster_appenders.c', 'c
   'cluster/cluster_node.c', 'cluster/cluster_past.c', 'cluster/cluster_places.c', 'cluster/cluster_resize.c', 'cluster/cluster_rot.c', 'cluster/cluster_sole.c', 'cluster/cluster_transaction.c', 'cluster/cluster_turns.c',
   'cluster/cluster_view.c', 'cluster/system_primary.c')
 sim_sources += files('cluster/cluster_rescue.c', 'cluster/cluster_timelines.c', 'cluster/cluster_tolerance.c')
-sim_sources += files('cluster/cluster_accidents.c', 'cluster/home.c')
+sim_sources += files('cluster/cluster_accidents.c', 'cluster/cluster_connections.c', 'cluster/home.c')
 # the machines that mount it
 sim_sources += files('cluster/cluster_absence.c', 'cluster/cluster_agent.c', 'cluster/cluster_grants.c', 'cluster/cluster_lock_files.c', 'cluster/cluster_receipts.c',
   'mount/journal.c', 'mount/kernel.c', 'mount/notifications.c', 'mount/process.c', 'mount/requests.c', 'mount/syscalls.c')

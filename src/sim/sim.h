@@ -65,7 +65,9 @@ void sim_advance(struct sim *sim, uint64_t ns);
 uint64_t sim_now(const struct sim *sim);    /* the mono_ns of an env whose clock is true */
 uint64_t sim_random(struct sim *sim);       /* 64 bits from the world's chance, for workloads */
 uint64_t sim_events(const struct sim *sim); /* how many events ran */
-uint64_t sim_trace(const struct sim *sim);  /* a hash of everything that happened */
+/* The process in which the last event ran; NULL if it reached none. */
+const struct env *sim_acted(const struct sim *sim);
+uint64_t sim_trace(const struct sim *sim); /* a hash of everything that happened */
 
 /* Moves the wall clock of one node by `ns`, either way. */
 void sim_wall_jump(struct env *env, int64_t ns);

@@ -37,6 +37,7 @@ bool node_takes(struct node *node, struct event *event)
         return false;
     }
     node->free_at = sim_after(node->sim, node->event_ns);
+    node->sim->acted = node;
     node->sim->working = event->kind == EVENT_RUN ? NULL : node;
     return true;
 }
@@ -88,6 +89,7 @@ bool sim_step(struct sim *sim)
         sim->now = event->at;
     sim->events++;
     sim->work = 0;
+    sim->acted = NULL;
     trace_mix(sim, event->at ^ (uint64_t)event->kind << 60 ^ event->serial << 24);
     if (event->kind == EVENT_MESSAGE)
         network_arrive(sim, event);
@@ -309,6 +311,11 @@ uint64_t sim_random(struct sim *sim)
 uint64_t sim_events(const struct sim *sim)
 {
     return sim->events;
+}
+
+const struct env *sim_acted(const struct sim *sim)
+{
+    return sim->acted ? &sim->acted->env : NULL;
 }
 
 uint64_t sim_trace(const struct sim *sim)

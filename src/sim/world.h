@@ -62,6 +62,7 @@ struct sim {
     uint64_t work, most_work; /* work.h: of the event that runs; of any */
     uint64_t work_ns;
     struct node *working; /* whose loop runs an event; or NULL */
+    struct node *acted;   /* sim_acted */
     struct chance chance;
     struct event **heap;
     size_t count, room;

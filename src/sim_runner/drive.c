@@ -119,6 +119,8 @@ void add_sums(struct sums *to, const struct sums *more)
     to->undecided += more->undecided;
     for (unsigned i = 0; i < FAULT_KIND_COUNT; i++)
         to->faults[i] += more->faults[i];
+    for (unsigned i = 0; i < SITUATION_COUNT; i++)
+        to->situations[i] += more->situations[i];
 }
 
 static void keep_failure(struct task *task, const struct failure *failure)
@@ -163,15 +165,15 @@ static bool take_done(struct driver *d, const struct job_done *done)
     return d->stopping || hand_out_rest(d, task, done);
 }
 
-static void show_progress(struct driver *d)
+bool drive_goes_on(const struct tasks *tasks, const struct sim_options *options, uint64_t since_ns,
+                   uint64_t *shown_ns)
 {
-    uint64_t now = monotonic_ns();
-    if (d->options->limit_ns && now - d->since_ns >= d->options->limit_ns)
-        d->stopping = true;
-    if (now - d->shown_ns < SECOND_NS / 4)
-        return;
-    d->shown_ns = now;
-    report_progress(d->tasks, d->options, d->since_ns);
+    const uint64_t now = monotonic_ns();
+    if (now - *shown_ns >= SECOND_NS / 4) {
+        *shown_ns = now;
+        report_progress(tasks, options, since_ns);
+    }
+    return !options->limit_ns || now - since_ns < options->limit_ns;
 }
 
 enum drive_end drive(struct workers *workers, struct tasks *tasks,
@@ -199,7 +201,7 @@ enum drive_end drive(struct workers *workers, struct tasks *tasks,
             break;
         }
         report_over(tasks, options);
-        show_progress(&d);
+        d.stopping |= !drive_goes_on(tasks, options, d.since_ns, &d.shown_ns);
     }
     report_progress_clear();
     return end;

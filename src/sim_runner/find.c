@@ -15,6 +15,7 @@
 #include "core/base/grow.h"
 #include "core/base/saved.h"
 #include "io/whole_file.h"
+#include "sim/search/search.h"
 #include "sim_runner/sim.h"
 
 #define NAMES_MAX 512u
@@ -203,10 +204,13 @@ static void add_fitted(void *ctx, const struct scenario *scenario, const char *a
 }
 
 /* False: none of them has this name. */
-static bool load_fitted(const struct contract *contract, const char *word, struct tasks *tasks)
+static bool load_fitted(const struct sim_options *options, const char *word, struct tasks *tasks)
 {
     unsigned before = tasks->count;
-    scenarios_of_contract(contract, add_fitted, &(struct fitted){tasks, word});
+    if (word || !options->search)
+        scenarios_of_contract(options->contract, add_fitted, &(struct fitted){tasks, word});
+    if (word || options->search)
+        search_subjects(options->contract, add_fitted, &(struct fitted){tasks, word});
     return tasks->count > before;
 }
 
@@ -219,9 +223,10 @@ static void take_contract(struct task *task, const struct contract *contract)
 
 /* --- all that is asked for --- */
 
-int tasks_find(const char *const *words, const struct contract *contract, struct tasks *tasks)
+int tasks_find(const char *const *words, const struct sim_options *options, struct tasks *tasks)
 {
-    if (contract && !words[0] && load_fitted(contract, NULL, tasks))
+    const struct contract *contract = options->contract;
+    if (contract && !words[0] && load_fitted(options, NULL, tasks))
         return EXIT_DONE;
     char folder[SCENARIO_PATH];
     struct names names = {{NULL}, 0};
@@ -229,7 +234,7 @@ int tasks_find(const char *const *words, const struct contract *contract, struct
     bool there = find_folder(folder) && list_folder(folder, &names);
     for (unsigned i = 0; code == EXIT_DONE && words[i]; i++) {
         bool file = strchr(words[i], '/') || is_scenario_file(words[i]);
-        if (contract && load_fitted(contract, words[i], tasks))
+        if (contract && load_fitted(options, words[i], tasks))
             continue;
         if (file)
             code = load(words[i], words[i], tasks);
@@ -283,16 +288,21 @@ int tasks_set(struct tasks *tasks, const struct sim_options *options)
     return EXIT_DONE;
 }
 
+void sim_apply_sets(struct scenario *scenario, const struct sim_options *options)
+{
+    struct scenario_error error;
+    for (unsigned k = 0; k < options->set_count; k++)
+        scenario_set(scenario, options->sets[k].key, options->sets[k].value, &error);
+}
+
 struct scenario sim_prepare(const struct scenario *asked, const struct sim_options *options,
                             uint64_t seed)
 {
     struct scenario scenario = *asked;
-    struct scenario_error error;
     if (!scenario.swarm)
         return scenario;
     scenario_vary(&scenario, seed);
-    for (unsigned k = 0; k < options->set_count; k++)
-        scenario_set(&scenario, options->sets[k].key, options->sets[k].value, &error);
+    sim_apply_sets(&scenario, options);
     scenario.swarm = false;
     return scenario;
 }

@@ -20,6 +20,15 @@ static json_t *faults_json(const struct sums *sums)
     return json;
 }
 
+static json_t *situations_json(const struct sums *sums)
+{
+    json_t *json = json_object();
+#define X(code, word, text) put(json, word, json_number(sums->situations[SITUATION_##code]));
+    SITUATION_TABLE(X)
+#undef X
+    return json;
+}
+
 static void put_sums(json_t *json, const struct sums *sums)
 {
     put(json, "seeds", json_number(sums->seeds));
@@ -57,6 +66,10 @@ json_t *json_tasks(const struct tasks *tasks, uint64_t took_ns)
     put_sums(json, &sums);
     put(json, "real_ns", json_number(took_ns));
     put(json, "scenarios", all);
+    if (tasks->states) {
+        put(json, "states", json_number(tasks->states));
+        put(json, "situations", situations_json(&sums));
+    }
     put(json, "marks", marks_json());
     return json;
 }

@@ -1,5 +1,6 @@
 cli_sources += files(
   'drive.c',
+  'explore.c',
   'find.c',
   'json.c',
   'minimise.c',

@@ -176,11 +176,38 @@ void report_over(struct tasks *tasks, const struct sim_options *options)
     }
 }
 
+static void report_coverage(const struct tasks *tasks)
+{
+    static const struct {
+        const char *word, *text;
+    } situations[] = {
+#define X(code, word, text) {word, text},
+        SITUATION_TABLE(X)
+#undef X
+    };
+    struct sums all = {0};
+    char time[32];
+    for (unsigned i = 0; i < tasks->count; i++)
+        add_sums(&all, &tasks->at[i].sums);
+    printf("\n%llu runs in %s of processor time", (unsigned long long)all.seeds,
+           print_time(all.cpu_ns, time, sizeof time));
+    if (!tasks->states) {
+        printf(".\n");
+        return;
+    }
+    printf(" have reached %u abstract states. Runs with each rare situation:\n", tasks->states);
+    for (unsigned i = 0; i < SITUATION_COUNT; i++)
+        printf("%9llu  %-21s %s\n", (unsigned long long)all.situations[i], situations[i].word,
+               situations[i].text);
+}
+
 void report_tasks(const struct tasks *tasks, const struct sim_options *options)
 {
     for (unsigned i = tasks->told; i < tasks->count; i++)
         if (tasks->at[i].next != options->first) /* else it had no turn */
             report_task(&tasks->at[i], options);
+    if (options->search)
+        report_coverage(tasks);
     if (options->marks)
         marks_report();
     fflush(stdout);
@@ -212,6 +239,22 @@ void replay_command(const struct task *task, const struct sim_options *options,
         text_add(out, " --mutant %s", options->mutant);
     scenario_differences(&task->file, &run->scenario, add_set, out);
     text_add(out, " --transcript");
+}
+
+void report_finding(const struct task *task, const struct sim_options *options,
+                    const struct job_done *done)
+{
+    const struct minimised run = {.scenario = done->job.scenario,
+                                  .failure.seed = done->failure.seed};
+    const char *text = done->failure.text;
+    struct text command = {0};
+    FILE *out = options->json ? stderr : stdout;
+    replay_command(task, options, &run, &command);
+    report_progress_clear();
+    fprintf(out, "BROKEN: %s: %.*s\n  %s\n", done->failure.promise, (int)strcspn(text, "\n"), text,
+            text_string(&command));
+    fflush(out);
+    text_free(&command);
 }
 
 /* --- the transcript --- */
@@ -317,6 +360,8 @@ static const char *meaning(const char *promise)
         {"timelines", "a state is an ancestor of the volume exactly if it was kept"},
         {"stalls", "work that stands still has a finding that names its true cause"},
         {"advice", "an advised command is accepted, and says what it loses"},
+        {"invariants", "the replicas, the clients and the registry agree after every event"},
+        {"leases", "no client answers from an older version than the primary has committed"},
         {"invariant", "the program's own invariants hold"},
         {"crash", "the program does not end by a signal"},
         {"sanitizer", "the program does nothing that a sanitizer reports"},

@@ -5,6 +5,7 @@
  *   find.c      scenarios by name or path
  *   workers.c      child processes that run seeds; worker.c is what a child does
  *   drive.c     hands out the seeds of all scenarios, counts, stops at a failure
+ *   explore.c   instead, for --search
  *   minimise.c  makes a failing run smaller
  *   report.c    what happened, for people; json.c: for programs
  *   marks.c     marks and mutants, in instrumented builds
@@ -38,7 +39,7 @@ struct sim_options {
     uint64_t limit_ns;    /* real time after which no more seeds are begun; 0: none */
     uint64_t patience_ns; /* of a processor, that one seed may take */
     unsigned jobs;
-    bool transcript, trace, shrink, keep_going, list, json, marks;
+    bool transcript, trace, shrink, keep_going, search, list, json, marks;
     const char *history, *svg; /* files to write, or NULL */
     const char *mutant;
     const struct contract *contract;       /* that --contract asks for, or NULL */
@@ -56,6 +57,7 @@ struct sums {
     uint64_t transactions, done, unknown, failed;
     uint64_t undecided; /* promises */
     uint64_t faults[FAULT_KIND_COUNT];
+    uint64_t situations[SITUATION_COUNT]; /* runs that have reached each */
 };
 
 struct failure {
@@ -85,18 +87,21 @@ struct task {
 struct tasks {
     struct task *at;
     unsigned count, room;
-    unsigned told; /* of the first so many all was said: report_over */
+    unsigned told;   /* of the first so many all was said: report_over */
+    uint32_t states; /* abstract ones that a search has reached */
 };
 
 /* Reads the scenarios named by `words`, or all there are; EXIT_DONE, or an exit code after saying
- * what is wrong. With a contract (else NULL) they run on that, and "all" are the scenarios that fit
- * it. The caller frees with tasks_free. */
-int tasks_find(const char *const *words, const struct contract *contract, struct tasks *tasks);
+ * what is wrong. With a contract they run on that, and "all" are the scenarios that fit it, or
+ * the subjects of its search. The caller frees with tasks_free. */
+int tasks_find(const char *const *words, const struct sim_options *options, struct tasks *tasks);
 int tasks_set(struct tasks *tasks, const struct sim_options *options);
 void tasks_free(struct tasks *tasks);
 /* The names of all scenarios, one a line. */
 void print_scenario_names(void);
 
+/* What --set says, which tasks_set has found sound. */
+void sim_apply_sets(struct scenario *scenario, const struct sim_options *options);
 /* The scenario that a seed runs: varied when it is a swarm, then with what --set says once more. */
 struct scenario sim_prepare(const struct scenario *asked, const struct sim_options *options,
                             uint64_t seed);
@@ -115,6 +120,7 @@ struct shared_slot {
     struct job job;
     _Atomic uint64_t seed, began_ns; /* that it is at, and since when by its own processor time */
     struct sums sums;                /* of the seeds of the job that have ended */
+    struct coverage coverage;        /* of the last of them */
     bool failed, wrote_history, wrote_svg;
     struct failure failure;
     char trouble[256]; /* why a file could not be written; "" */
@@ -138,7 +144,8 @@ struct job_done {
     void *tag;
     struct job job;
     struct sums sums;
-    bool failed; /* or it died, or it took too long */
+    struct coverage coverage; /* of its last seed, unless it failed */
+    bool failed;              /* or it died, or it took too long */
     struct failure failure;
     struct text transcript; /* of a watched job; lines "NS\tWHO\tTEXT". The caller's */
     bool wrote_history, wrote_svg;
@@ -158,13 +165,19 @@ bool workers_submit(struct workers *workers, const struct job *job, void *tag);
 /* The next job that ends. INTERRUPTED: by a signal that asks the program to end. */
 enum workers_event workers_wait(struct workers *workers, int timeout_ms, struct job_done *done);
 
-/* --- drive.c --- */
+/* --- drive.c, explore.c --- */
 
 enum drive_end { DRIVE_OVER, DRIVE_INTERRUPTED, DRIVE_TROUBLE };
 
 /* Runs all tasks' seeds. */
 enum drive_end drive(struct workers *workers, struct tasks *tasks,
                      const struct sim_options *options);
+/* Searches, with the tasks as subjects. The first seed is the search's; there is a run for each. */
+enum drive_end explore(struct workers *workers, struct tasks *tasks,
+                       const struct sim_options *options);
+/* Shows the progress at times, and notes when in *shown_ns. False: the time is up. */
+bool drive_goes_on(const struct tasks *tasks, const struct sim_options *options, uint64_t since_ns,
+                   uint64_t *shown_ns);
 void add_sums(struct sums *to, const struct sums *more);
 /* True when the task was to fail and did so in a promise that it checks. */
 bool canary_caught(const struct task *task);
@@ -199,6 +212,9 @@ void report_over(struct tasks *tasks, const struct sim_options *options);
 void report_tasks(const struct tasks *tasks, const struct sim_options *options);
 void report_failure(const struct task *task, const struct sim_options *options,
                     const struct minimised *run, const struct job_done *watched);
+/* A failure of a search that goes on: in two lines, and not shrunk. */
+void report_finding(const struct task *task, const struct sim_options *options,
+                    const struct job_done *done);
 /* All lines of a transcript, to stdout. */
 void report_transcript(const struct text *transcript);
 /* The command line that replays a run. */

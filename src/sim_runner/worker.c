@@ -58,6 +58,8 @@ static void add_result(struct sums *sums, uint64_t seed, const struct run_result
     sums->undecided += result->undecided;
     for (unsigned i = 0; i < FAULT_KIND_COUNT; i++)
         sums->faults[i] += result->fired[i];
+    for (unsigned i = 0; i < SITUATION_COUNT; i++)
+        sums->situations[i] += result->coverage.situations >> i & 1;
 }
 
 static void take_failure(struct failure *failure, uint64_t seed, const struct run_result *result)
@@ -154,6 +156,8 @@ static void run_seed(const struct worker *worker, uint64_t seed)
     run_scenario(&scenario, seed, shared->job.watch ? &watch : NULL, &result);
     shared->sums.cpu_ns += cpu_ns() - began;
     add_result(&shared->sums, seed, &result);
+    if (worker->options->search)
+        shared->coverage = result.coverage;
     if (result.broken) {
         take_failure(&shared->failure, seed, &result);
         shared->failed = true;

@@ -287,6 +287,7 @@ static void take_result(struct slot *slot, bool died, struct job_done *done)
     done->tag = slot->tag;
     done->job = shared->job;
     done->sums = shared->sums;
+    done->coverage = shared->coverage;
     done->failed = died || shared->failed;
     if (died)
         tell_death(slot, status, &done->failure);

@@ -65,6 +65,7 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
         HEAD
         "think = 1h\nlength = 24h\nheal = 24h\nfault = kill every 1ns..24h for 24h\nswarm = yes\n",
         HEAD "option = pad 6000\noption = segment-bytes 65536\nexpect = broken\ndurable = 100%\n",
+        HEAD "strikes = kill primary after view+5ms for 2s draw 7; hand-over any after 0s\n",
         "system = abd\nworkload = register\ncheck = linearisable\ncontract = a, b c\nsyncs = 99%\n",
         "workload = tree\n\n= 3\n",
         "clients = 3 4\nfault\n",

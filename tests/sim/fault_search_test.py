@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""scripts/search with the real simulator, on small scenarios with and without a known bug: fault_search_test.py PACTFS."""
+"""The search for faults, as a developer uses it: fault_search_test.py PACTFS INSTRUMENTED."""
 import json
-import re
+import random
 import runpy
 import shlex
 import subprocess
@@ -11,99 +11,74 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import planted
+
 SEARCH = Path(__file__).resolve().parents[2] / 'scripts' / 'search'
-PROGRAM = str(Path(sys.argv.pop(1)).resolve())
-REGISTER = '''system = abd
-nodes = 3
-workload = register
-clients = 6
-keys = 1
-reads = 60%
-durable = 100%
-think = 1ms
-length = 300ms
-fault = lossy every 1ms..2ms for 1s
-fault = cut every 5ms..20ms for 5ms..50ms
-check = linearisable
-'''
-BUG = 'option = write-back no\n'  # a read does not store what it saw
+INSTRUMENTED, PROGRAM = (str(Path(sys.argv.pop()).resolve()) for _ in range(2))
+EXIT_USAGE, EXIT_BROKEN = 2, 5
+
+
+def sim(*words, program=PROGRAM):
+    return subprocess.run([program, 'sim', *words], capture_output=True, text=True)
+
+
+def search(*words, program=PROGRAM):
+    return json.loads(sim('--search', '--jobs', '1', '--json', *words, program=program).stdout)
 
 
 class Search(unittest.TestCase):
-    def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.folder = Path(folder.name)
-        self.ledger = self.folder / 'ledger'
-        (self.folder / 'scenarios').mkdir()
+    def test_a_seed_gives_the_same_search(self):
+        def traces(seeds):
+            report = search('--seeds', seeds)
+            self.assertEqual(report['seeds'], 60)
+            self.assertGreater(report['situations']['reign-in-lease'], 0)
+            return [subject['trace'] for subject in report['scenarios']]
+        self.assertEqual(traces('1-60'), traces('1-60'))
+        self.assertNotEqual(traces('1-60'), traces('2-61'))
 
-    def write(self, name, text):
-        (self.folder / 'scenarios' / f'{name}.scn').write_text(text)
+    def test_a_failure_is_shrunk_and_replayed_without_the_search(self):
+        failure = search('--seeds', '1-2000', '--mutant', 'reign_owes_nothing', program=INSTRUMENTED)['failure']
+        self.assertRegex(failure['text'], '^OV6: ')
+        self.assertLessEqual(failure['set']['strikes'].count(';'), 2)
+        words = shlex.split(failure['replay'])
+        self.assertNotIn('--search', words)
+        self.assertEqual(subprocess.run(words, capture_output=True).returncode, EXIT_BROKEN)
+        self.assertTrue(planted.is_caused_by('reign_owes_nothing', failure))
 
-    def search(self, code, *words):
-        done = subprocess.run([SEARCH, '--program', PROGRAM, '--scenarios', self.folder / 'scenarios', '--ledger', self.ledger, *words],
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        self.assertEqual(done.returncode, code, done.stdout)
-        return done.stdout
+    def test_a_search_that_goes_on_prints_each_kind_once(self):
+        done = sim('--search', '--seeds', '1-60', '--keep-going', '--no-shrink', '--mutant', 'commit_without_all', program=INSTRUMENTED)
+        self.assertEqual(done.returncode, EXIT_BROKEN)
+        self.assertEqual(done.stdout.count('BROKEN: invariants: OV1: '), 1)
+        self.assertIn('\n60 runs in ', done.stdout)
 
-    def entries(self):
-        return [json.loads(line) for line in self.ledger.read_text().splitlines()]
+    def test_every_planted_fault_is_a_mutant(self):
+        mutants = {line.split()[0] for line in sim('--list-mutants', program=INSTRUMENTED).stdout.splitlines()}
+        self.assertGreaterEqual(len(set(planted.planted())), 30)
+        self.assertLessEqual(set(planted.planted()), mutants)
 
-    def failures(self, output):
-        return re.findall(r'^    pactfs (sim .*)$', output, re.M)
 
-    def test_a_search_continues_until_the_quota(self):
-        self.write('good', REGISTER.replace('300ms', '10ms'))
-        self.search(0, 'good', '--minutes', '1e-4')
-        with self.ledger.open('a') as file:
-            file.write('{"subject": "go')  # killed while it wrote
-        self.assertIn('100 % of the quotas; 1 of 1 subjects', self.search(0, 'good', '--quota'))
-        before = self.entries()
-        self.assertIn(sum(entry['passed'] for entry in before), range(300, 330))
-        self.search(0, 'good', '--quota')
-        self.assertEqual(self.entries(), before)
-        self.assertIn('\n0 seeds of scenarios', self.search(0, 'good', '--again', 'g*', '--report'))
+class Strikes(unittest.TestCase):
+    def strike(self, strikes, system='primary\ncontract = strong', check='invariants'):
+        with tempfile.NamedTemporaryFile('w', suffix='.scn') as file:
+            print(f'system = {system}\nworkload = list\nlength = 4s\ncheck = {check}\nstrikes = {strikes}', file=file, flush=True)
+            return sim(file.name, '--seed', '1', '--transcript')
 
-    def test_failures_are_grouped_and_stay_open_until_they_pass(self):
-        self.write('bad', REGISTER + BUG)
-        self.search(5, 'bad', '--quota')
-        report = self.search(5, 'bad', '--report')
-        commands = self.failures(report)
-        groups = [int(count) for count in re.findall(r'^(\d+) x linearisable: ', report, re.M)]
-        self.assertEqual(sum(groups), len(commands))
-        self.assertLess(len(groups), len(commands))
-        self.assertEqual(subprocess.run([PROGRAM, *shlex.split(commands[0]), '--no-shrink'], cwd=self.folder,
-                                        stdout=subprocess.DEVNULL).returncode, 5)
+    def test_a_strike_waits_for_its_event(self):
+        lines = self.strike('kill primary after 1s for 9s; pause subject after candidacy+7ms for 1s').stdout.splitlines()
+        candidacy, pause = (next(line for line in lines if text in line).split() for text in ('failover:', 'pause of'))
+        self.assertAlmostEqual(float(pause[0]) - float(candidacy[0]), 0.007, delta=0.0015)
+        self.assertEqual(pause[5], candidacy[2])
 
-        self.write('bad', REGISTER + BUG + '# changed, but not fixed\n')
-        self.assertLessEqual(set(commands), set(self.failures(self.search(5, 'bad', '--minutes', '1e-9'))))
-
-        self.write('bad', REGISTER)
-        output = self.search(0, 'bad', '--minutes', '1e-9')
-        self.assertIn(f'no longer fails, because of a fix or of another schedule: pactfs {commands[0]}', output)
-        self.assertIn('\n0 seeds of scenarios', output)
-
-    def test_another_search_takes_other_seeds(self):
-        self.write('bad', REGISTER + BUG)
-        first = self.failures(self.search(5, 'bad', '--quota'))
-        self.ledger.unlink()
-        self.assertFalse(set(first) & set(self.failures(self.search(5, 'bad', '--quota'))))
-
-    def test_a_canary_must_be_exposed(self):
-        self.write('exposed', REGISTER + BUG + 'expect = broken\n')
-        self.write('hidden', REGISTER.replace('300ms', '10ms') + 'expect = broken\n')
-        self.assertIn('1 of 1 subjects', self.search(0, 'exposed', '--quota'))
-        self.assertIn(' x canary: ', self.search(5, 'hidden', '--quota', '--jobs', '1'))
-
-    def test_bad_input_is_refused(self):
-        self.write('good', REGISTER.replace('300ms', '10ms'))
-        self.write('wrong', 'system = none\n')
-        self.assertIn('god matches no scenario', self.search(2, 'god', '--quota'))
-        self.assertIn('say when to end', self.search(2))
-        self.assertIn('see why: pactfs sim wrong', self.search(1, 'wrong', '--quota'))
-        self.ledger.write_text('my notes\n')
-        self.assertIn('ledger:1 is no entry', self.search(1, 'good', '--quota'))
-        self.assertEqual(self.ledger.read_text(), 'my notes\n')
+    def test_mistakes_are_explained(self):
+        for done, cause in ((self.strike('kill primary after 1s'), 'needs a duration'),
+                            (self.strike('kill primry after 1s for 1s'), "did you mean 'primary'"),
+                            (self.strike('kill any after veiw+1s for 1s'), "did you mean 'view'"),
+                            (self.strike('; '.join(['hand-over any after 1s'] * 33)), 'more than 32'),
+                            (self.strike('hand-over any after 1s', 'volume', 'structure'), 'takes no fault hand-over'),
+                            (self.strike('kill any after 1s for 1s', 'primary\ncontract = edge'), 'needs a volume with a primary'),
+                            (sim('--search', '--seed', '1', '--transcript'), 'makes many runs')):
+            self.assertEqual(done.returncode, EXIT_USAGE)
+            self.assertIn(cause, done.stderr)
 
 
 class Contracts(unittest.TestCase):
@@ -114,11 +89,14 @@ class Contracts(unittest.TestCase):
         self.assertCountEqual([*self.script['VALUES'], *self.script['NOT_DRAWN']], [key['name'] for key in self.table['keys']])
         self.assertCountEqual([*self.script['PRESETS'], 'local'], [preset['name'] for preset in self.table['presets']])
 
-    def test_a_random_contract_is_simulated(self):
-        with tempfile.TemporaryDirectory() as folder, tempfile.TemporaryDirectory() as no_scenarios:
-            entry = self.script['Simulator'](Path(PROGRAM), folder, Path(no_scenarios)).contract('contracts-config', 1)
-        self.assertEqual(entry['passed'], 1, entry)
-        self.assertGreater(entry['simulated_ns'], 10**10)
+    def test_every_preset_is_searched(self):
+        for preset in [*self.script['PRESETS'], 'local']:
+            report = search('--contract', preset, '--seeds', '1-10')
+            self.assertIsNone(report['failure'], preset)
+            self.assertGreater(sum(sum(subject['faults'].values()) for subject in report['scenarios']), 10, preset)
+
+    def test_a_random_contract_is_searched(self):
+        self.assertEqual(search(*self.script['draw_contract'](Path(PROGRAM), random.Random(1)), '--seeds', '1-5')['seeds'], 5)
 
 
 if __name__ == '__main__':

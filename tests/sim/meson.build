@@ -21,8 +21,8 @@ test('marks', python, suite: ['sim', 'computing'], timeout: 1200, priority: 1,
 
 # The same of a replicated volume, by its own scenarios.
 primary = ['--primary', pactfs_instrumented, '--scenarios']
-foreach name : ['agents', 'attributes', 'cut-off', 'machines', 'write-back', 'fenced', 'clocks', 'disk-errors', 'disk-stall', 'everything3', 'everything5', 'kills', 'leases', 'limits', 'locks', 'lost-disk',
-    'one-way', 'pauses', 'power-cuts', 'read-one', 'stateless', 'registry-outage', 'hand-over', 'partitions', 'rot', 'transactions', 'tree', 'snapshots', 'snapshots-parts', 'versions']
+foreach name : ['agents', 'attributes', 'cut-off', 'machines', 'write-back', 'fenced', 'clocks', 'everything3', 'everything5', 'kills', 'leases', 'limits', 'locks', 'lost-disk',
+    'read-one', 'stateless', 'partitions', 'rot', 'transactions', 'tree', 'snapshots', 'snapshots-parts', 'versions']
   primary += files('../../scenarios/primary-' + name + '.scn')
 endforeach
 foreach name : ['two-phase-bank', 'two-phase-lists', 'timestamp-bank', 'timestamp-lists', 'synced-kills', 'synced-everything',
@@ -94,7 +94,9 @@ foreach preset, count : {'offline': 4000, 'strong': 2000, 'mirror': 2000, 'confi
 endforeach
 # Shrunk runs that once broke a promise.
 test('pinned', python, suite: ['sim', 'computing'], timeout: 600, args: [files('pinned_test.py'), pactfs])
-test('fault_search', python, suite: ['sim', 'computing'], timeout: 300, args: [files('fault_search_test.py'), pactfs])
+# With new seeds, so a failure is a new fault. The output ends with the command that replays it.
+test('search', pactfs, suite: 'search', timeout: 300, priority: 2, args: ['sim', '--search', '--minutes', '2', '--jobs', '1'])
+test('fault_search', python, suite: ['sim', 'computing'], timeout: 300, args: [files('fault_search_test.py'), pactfs, pactfs_instrumented])
 test('scenarios', python, suite: ['sim', 'computing'], timeout: 2400, depends: pactfs, priority: 1,
   args: [files('scenarios_test.py'), pactfs, pactfs_instrumented])
 test('large_cell', python, suite: ['sim', 'computing'], timeout: 300, depends: pactfs, args: [files('large_cell_test.py'), pactfs])

@@ -8,6 +8,8 @@ static const struct flag sim_flags[] = {
     FLAG("--list", NULL, "list the scenarios"),
     REPEATED("--contract", "PRESET|FILE|KEY=VALUE",
              "simulate a volume with this contract; can be repeated"),
+    FLAG("--search", NULL,
+         "search for faults with short, dense runs (default: strong, for a minute)"),
     FLAG("--seeds", "A-B", "the seeds (default: 1-100); --seed N runs one"),
     HIDDEN("--seed", "N"),
     FLAG("--minutes", "M", "run fresh seeds for so long; or --hours H"),
@@ -48,7 +50,8 @@ const struct verb testing_commands[] = {
          "of their own, and keep their checks. See docs/internals/simulator.md.",
      .flags = sim_flags,
      .examples = "pactfs sim --contract mirror --contract failover=1s\n"
-                 "pactfs sim power-cuts --seed 7 --transcript",
+                 "pactfs sim power-cuts --seed 7 --transcript\n"
+                 "pactfs sim --search --minutes 10",
      .run = command_sim,
      .home = HOME_NOT_NEEDED},
     {.name = "record",

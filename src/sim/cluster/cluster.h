@@ -153,18 +153,20 @@ struct cluster {
     struct cluster_resize resize;
     struct cluster_away away;
     struct cluster_mounts mounts;
-    struct cluster_locks *locks;         /* see cluster_locks.c; NULL: none */
-    struct cluster_past *past;           /* see cluster_past.h, likewise */
-    struct cluster_chunks *chunks;       /* see cluster_chunks.h, likewise */
-    struct savers *savers;               /* see cluster_savers.h, likewise */
-    struct lock_files *lock_files;       /* see cluster_lock_files.h, likewise */
-    struct observers *observers;         /* see cluster_watchers.h, likewise */
-    struct cluster_limits *limits;       /* see cluster_limits.c, likewise */
-    struct cluster_tolerance *tolerance; /* see cluster_tolerance.h, likewise */
-    struct cluster_rescues *rescues;     /* likewise */
-    struct cluster_accidents *accidents; /* likewise */
-    struct cluster_timelines *timelines; /* likewise */
-    struct guests *guests;               /* likewise */
+    struct cluster_locks *locks;             /* see cluster_locks.c; NULL: none */
+    struct cluster_past *past;               /* see cluster_past.h, likewise */
+    struct cluster_chunks *chunks;           /* see cluster_chunks.h, likewise */
+    struct savers *savers;                   /* see cluster_savers.h, likewise */
+    struct lock_files *lock_files;           /* see cluster_lock_files.h, likewise */
+    struct observers *observers;             /* see cluster_watchers.h, likewise */
+    struct cluster_limits *limits;           /* see cluster_limits.c, likewise */
+    struct cluster_tolerance *tolerance;     /* see cluster_tolerance.h, likewise */
+    struct cluster_rescues *rescues;         /* likewise */
+    struct cluster_accidents *accidents;     /* likewise */
+    struct cluster_timelines *timelines;     /* likewise */
+    struct guests *guests;                   /* likewise */
+    struct cluster_connections *connections; /* likewise */
+    struct observer *observer;               /* see sim/observer/observer.h, likewise */
 };
 
 static inline struct cluster *cluster_of(struct system *system)
@@ -281,5 +283,7 @@ void limits_end(struct cluster *cluster);
 /* --- cluster_inspect.c --- */
 
 void cluster_inspect(struct system *system);
+/* Breaks the promise `leases` if the agent would answer with anything else than the store has. */
+void agent_check_cache(struct cluster_agent *agent, struct store *store);
 
 #endif

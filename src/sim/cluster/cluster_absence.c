@@ -19,16 +19,12 @@ const char *absence_refuses(const struct scenario *scenario)
                                             "sharing",      "no-journal", "watchers-ms",
                                             "lock-files-ms"};
     const struct contract contract = cluster_contract(scenario, scenario->nodes);
-    bool kills = false;
+    const bool kills =
+        scenario_fault_kinds(scenario) & (FAULT_BIT(CLIENT_KILL) | FAULT_BIT(CLIENT_DEATH));
     bool plain = agents_mount(scenario) && contract.share == SHARE_UNIX && !contract.apart &&
                  scenario->workload != WORKLOAD_LOCKS;
     for (size_t i = 0; i < sizeof obstacles / sizeof *obstacles; i++)
         plain = plain && !scenario_option_number(scenario, obstacles[i], 0);
-    for (uint32_t i = 0; i < scenario->fault_count; i++) {
-        const struct scenario_fault *fault = &scenario->faults[i];
-        if (fault->kind == FAULT_CLIENT_KILL || fault->kind == FAULT_CLIENT_DEATH)
-            kills = kills || !fault->off;
-    }
     return !kills || plain
                ? NULL
                : "client-kill and client-death need share = unix and offline = no, a "
@@ -57,13 +53,11 @@ bool absence_fences(const struct cluster *cluster)
 {
     const struct scenario *s = cluster_run(cluster)->scenario;
     const struct contract *contract = &cluster->contract;
-    bool cuts_off = scenario_option_number(s, "away-ms", 0), refuses = false;
-    for (uint32_t i = 0; i < s->fault_count && cluster->fsyncs; i++) {
-        const struct scenario_fault *fault = &s->faults[i];
-        cuts_off |= !fault_hits_client(fault->kind);
-        refuses |=
-            !fault->off && (fault->kind == FAULT_DISK_FULL || fault->kind == FAULT_DISK_ERROR);
-    }
+    bool cuts_off = scenario_option_number(s, "away-ms", 0);
+    const bool refuses =
+        cluster->fsyncs && scenario_fault_kinds(s) & (FAULT_BIT(DISK_FULL) | FAULT_BIT(DISK_ERROR));
+    for (uint32_t i = 0; i < s->fault_count && cluster->fsyncs; i++)
+        cuts_off |= !fault_hits_client(s->faults[i].kind);
     const bool within_grace =
         !contract->apart && !cluster->options.client.synced &&
         s->length_ns + FAILOVERS * contract->failover_ns <= contract_grace_ns(contract);

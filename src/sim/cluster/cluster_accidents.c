@@ -14,6 +14,7 @@
 #include "core/store/replicate.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_contract.h"
+#include "sim/observer/observer.h"
 
 #define MS         UINT64_C(1000000)
 #define APART_MS   2500u /* at most, between two steps; half of it at least before a power cut */
@@ -91,6 +92,19 @@ static void hold(struct cluster_node *node, const char *why)
     node_die(node, true, why);
 }
 
+/* The end of another fault would not reach the process during the accident. */
+static void seize(struct cluster_node *node)
+{
+    struct env *env = node->base.env;
+    node->in_accident = true;
+    if (!env)
+        return;
+    sim_resume(env);
+    sim_slow(env, 1);
+    sim_slow_cpu(env, 0);
+    sim_clock_drift(env, 0);
+}
+
 static void release(struct cluster_node *node)
 {
     node->in_accident = false;
@@ -109,6 +123,9 @@ static struct sim_disk *swap_disk(struct cluster_node *node, struct sim_disk *di
     struct sim_disk *former = node->base.disk;
     INVARIANT(!node->base.env);
     node->base.disk = disk;
+    sim_disk_full(former, false); /* the end of that fault would reach only the new one */
+    sim_disk_full(disk, false);
+    observer_excuse(node->cluster->observer, node->number);
     return former;
 }
 
@@ -145,6 +162,7 @@ static void leave_behind(struct cluster_accidents *a, struct cluster_node *stale
 static void restore_registry(struct cluster_accidents *a)
 {
     run_say(run_of(a), "fault", "the registry goes back in time");
+    observer_excuse_registry(a->cluster->observer);
     for (uint32_t i = 0; i < a->saved_count; i++)
         sim_registry_set(a->cluster->registry, a->saved[i].key, a->saved[i].value);
 }
@@ -278,6 +296,7 @@ static void start_clone(struct cluster_accidents *a)
     run_say(run_of(a), "fault", "a clone of node %u starts", a->node->number - CLUSTER_FIRST);
     a->struck = a->node->lost = true;
     *home_of(a) = &a->clone.home;
+    observer_excuse(a->cluster->observer, a->node->number);
     node_start(&a->clone);
 }
 
@@ -287,7 +306,7 @@ static bool begin_clone(struct cluster_accidents *a)
     struct cluster_node *node = a->node;
     if (node->base.ending || node->lost || sim_paused(node->base.env))
         return false;
-    node->in_accident = true;
+    seize(node);
     sim_pause(node->base.env);
     sim_net_yield(node->base.env, true);
     node_copy(node, &a->clone);
@@ -314,6 +333,8 @@ static void end_clone(struct cluster_accidents *a)
     bool resumes = !a->struck || clone_is_spare(a);
     node_die(clone, true, "its clone ends");
     *home_of(a) = &node->home;
+    if (a->struck)
+        observer_excuse(a->cluster->observer, node->number);
     if (!resumes) {
         hold(node, "is given up for its clone");
         clone->base.disk = swap_disk(node, clone->base.disk);
@@ -526,7 +547,7 @@ static void stop_next(struct cluster_accidents *a)
         struct cluster_node *node = &cluster->nodes[(first + i) % cluster->node_count];
         if (node->in_accident)
             continue;
-        node->in_accident = true;
+        seize(node);
         a->stopping = node;
         begin_stop(a);
         return;
@@ -537,11 +558,8 @@ static void stop_next(struct cluster_accidents *a)
 /* Another fault may explain why the volume does not serve. */
 static bool is_only_fault(const struct scenario *s)
 {
-    for (uint32_t i = 0; i < s->fault_count; i++)
-        if (!s->faults[i].off && s->faults[i].kind != FAULT_SHUTDOWN &&
-            s->faults[i].kind != FAULT_HAND_OVER && s->faults[i].kind != FAULT_SLOW_LINKS)
-            return false;
-    return true;
+    return !(scenario_fault_kinds(s) &
+             ~(FAULT_BIT(SHUTDOWN) | FAULT_BIT(HAND_OVER) | FAULT_BIT(SLOW_LINKS)));
 }
 
 static void stop_first(struct cluster_accidents *a)
@@ -623,12 +641,13 @@ void accident_fault(struct cluster_node *node, enum fault_kind kind, bool begins
 const char *accidents_refuse(const struct scenario *s)
 {
     const struct contract contract = cluster_contract(s, s->nodes);
-    for (uint32_t i = 0; i < s->fault_count; i++)
-        if (!s->faults[i].off && fault_is_accident(s->faults[i].kind) &&
-            (contract_is_lazy(&contract) || contract.data == DATA_CHUNKS || contract.apart ||
-             !agents_mount(s) || s->nodes < 2))
-            return "restore, clone, registry-restore and shutdown need two nodes or more, a scheme "
-                   "with views, data = log, offline = no, and a workload without transactions";
+    const uint64_t accidents =
+        FAULT_BIT(RESTORE) | FAULT_BIT(CLONE) | FAULT_BIT(REGISTRY_RESTORE) | FAULT_BIT(SHUTDOWN);
+    if (scenario_fault_kinds(s) & accidents &&
+        (contract_is_lazy(&contract) || contract.data == DATA_CHUNKS || contract.apart ||
+         !agents_mount(s) || s->nodes < 2))
+        return "restore, clone, registry-restore and shutdown need two nodes or more, a scheme "
+               "with views, data = log, offline = no, and a workload without transactions";
     return NULL;
 }
 

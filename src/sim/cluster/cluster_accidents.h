@@ -18,11 +18,6 @@
 struct cluster;
 struct cluster_node;
 
-static inline bool fault_is_accident(enum fault_kind kind)
-{
-    return kind >= FAULT_RESTORE && kind <= FAULT_SHUTDOWN;
-}
-
 /* NULL, or a sentence: why the scenario cannot have them. */
 const char *accidents_refuse(const struct scenario *scenario);
 void accident_fault(struct cluster_node *node, enum fault_kind kind, bool begins);

@@ -8,6 +8,7 @@
 #include "core/base/assert.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_lock_files.h"
+#include "sim/observer/observer.h"
 
 #define BEGIN_NS UINT64_C(86400000000000) /* a mount that restarts waits out any outage */
 
@@ -72,6 +73,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
     else {
         cluster_trace(agent->cluster, agent->number, from, &message);
         stack_deliver(&agent->stack, from, &message);
+        observer_client_heard(agent->cluster->observer, agent, from, &message);
     }
 }
 

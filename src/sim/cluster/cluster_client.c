@@ -6,6 +6,7 @@
 #include "core/base/assert.h"
 #include "core/contract/traits.h"
 #include "sim/cluster/cluster.h"
+#include "sim/observer/observer.h"
 
 #define ARRIVAL_NS 20000u
 
@@ -176,6 +177,8 @@ static void client_done(struct request *request)
     } else if (err == OK) {
         deed_answer(deed);
         receipts_acknowledged(client);
+        if (deed_only_reads(deed))
+            observer_client_read(client->cluster->observer, client->agent);
         client_succeed(client);
     } else if (is_refusal(deed, err)) {
         client_end(client, err == ERR_HELD ? OUTCOME_FAILED : OUTCOME_UNKNOWN);

@@ -211,11 +211,15 @@ static bool is_stored(void *ctx, const struct ws_found *object)
     return same;
 }
 
+void agent_check_cache(struct cluster_agent *agent, struct store *store)
+{
+    remote_each_cached(agent->stack.remote, is_stored, &(struct cached){agent, store});
+}
+
 static void compare_agents(struct cluster *cluster)
 {
     const struct cluster_node *primary = cluster_primary(cluster);
     for (uint32_t i = 0; i < cluster->agent_count && primary; i++) {
-        struct cached cached = {&cluster->agents[i], primary->base.store};
         struct remote_status status;
         remote_status(cluster->agents[i].stack.remote, &status);
         run_say(cluster_run(cluster), "agent",
@@ -224,7 +228,7 @@ static void compare_agents(struct cluster *cluster)
                 (unsigned long long)(status.answered + status.requests),
                 (unsigned long long)status.recalled);
         remote_check(cluster->agents[i].stack.remote);
-        remote_each_cached(cluster->agents[i].stack.remote, is_stored, &cached);
+        agent_check_cache(&cluster->agents[i], primary->base.store);
     }
 }
 

@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "sim/cluster/cluster.h"
+#include "sim/cluster/cluster_connections.h"
+#include "sim/observer/observer.h"
 
 #define TEND_MS 1500u
 
@@ -61,6 +63,7 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
                    err_name(err)); /* N1 of core/env/net.h */
     else if (!cluster_chunks_deliver(node, from, &message) && node->base.manager) {
         cluster_trace(node->cluster, node->number, from, &message);
+        observer_node_hears(node->cluster->observer, node->number, from, &message);
         granted_attach(node->cluster, from, &message);
         rm_deliver(node->base.manager, from, &message);
     }
@@ -75,6 +78,7 @@ static void abandon(struct sim_node *base)
     node_rot_abandon(node);
     cluster_note_proposal(node);
     cluster_chunks_bury(node);
+    connections_close(node);
     if (base->manager)
         rm_abandon(base->manager);
     home_bury(&node->home);
@@ -91,6 +95,7 @@ void node_die(struct cluster_node *node, bool cut, const char *why)
 void node_lose(struct cluster_node *node, const char *why)
 {
     sim_node_bury(&node->base);
+    observer_excuse(node->cluster->observer, node->number);
     cluster_chunks_lost(node);
     sim_disk_lose(node->base.disk);
     home_renew(&node->home);
@@ -199,9 +204,18 @@ const struct home_ops node_home_ops = {look_at_replica, disk_of_home, restart_pr
 
 /* --- starting --- */
 
+/* The same for each of the node's processes. */
+static int64_t skew_ns(const struct cluster_node *node)
+{
+    const uint64_t most = scenario_option_number(run_of(node)->scenario, "skew-ms", 0);
+    struct chance chance = run_stream(run_of(node), node->number);
+    return most ? (int64_t)(chance_next(&chance) % most * 1000000) : 0;
+}
+
 enum err node_open_store(struct cluster_node *node, struct store_error *error)
 {
     sim_node_new_env(&node->base);
+    sim_wall_jump(node->base.env, skew_ns(node));
     sim_log_to(node->base.env, on_line, node);
     sim_node_may_cut_start(&node->base);
     enum err err = sim_node_format(&node->base, error);
@@ -331,6 +345,7 @@ void node_copy(const struct cluster_node *node, struct cluster_node *copy)
                                   .home = {.homes = node->home.homes, .number = node->number},
                                   .witness = node->witness};
     init_base(copy, sim_disk_clone(node->base.disk));
+    sim_disk_full(copy->base.disk, false);
     copy->base.options = node->base.options;
     copy->base.formatted = true;
     memcpy(copy->home.saved, node->home.saved, sizeof copy->home.saved);

@@ -334,7 +334,7 @@ const char *rescues_refuse(const struct scenario *s)
     if (!scenario_option_number(s, "rescues", 0) ||
         (scenario_has_contract(s) && !contract_is_lazy(&contract) && !contract.apart &&
          contract.share == SHARE_UNIX && contract.data == DATA_LOG && agents_mount(s) &&
-         s->nodes > 1 && !s->fault_count))
+         s->nodes > 1 && !s->fault_count && !s->strike_count))
         return NULL;
     return "rescues need a contract such as strong or mirror, two nodes or more, a workload "
            "without transactions, and no fault";

@@ -35,6 +35,8 @@
  *          registry-loss   of a million requests to the registry, or answers, so many are lost
  *          registry-inside 1: it runs on the first three nodes: who is cut off from two of them
  *                          does not reach it
+ *          resets          1: the end of a process may break its connections: cluster_connections.h
+ *          skew-ms         the nodes' wall clocks are up to so far ahead
  *          unseen-view     1: a restore strikes the primary, whose last view only clients remember
  *          atime           0: reads change nothing
  *          write-back      1: agents answer changes before they are made
@@ -86,6 +88,7 @@
 #include "core/contract/traits.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_bulk.h"
+#include "sim/cluster/cluster_connections.h"
 #include "sim/cluster/cluster_contract.h"
 #include "sim/cluster/cluster_guests.h"
 #include "sim/cluster/cluster_lazy.h"
@@ -95,6 +98,7 @@
 #include "sim/cluster/cluster_savers.h"
 #include "sim/cluster/cluster_tolerance.h"
 #include "sim/cluster/cluster_watchers.h"
+#include "sim/observer/observer.h"
 #include "sim/scenario/contract.h"
 
 #define MS             UINT64_C(1000000)
@@ -128,6 +132,7 @@ static const char *const option_keys[] = {
     "guarded",         "rescues",        "guests",        "savers-ms",       "size-bytes",
     "watchers-ms",     "feed-events",    "lock-files-ms", "unseen-view",     "obstacles",
     "deleted",         "savers-open-ms", "bulk-files",    "resize-ms",       "recache",
+    "resets",          "skew-ms",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -207,6 +212,8 @@ static const char *refuses(const struct scenario *s)
         return "least lies between 1 and the number of nodes";
     if (s->workload == WORKLOAD_TREE && option(s, "patience-ms", 0))
         return "of what was given up in a tree nobody knows the numbers: patience-ms = 0";
+    if (s->inspect & INSPECT_INVARIANTS && !observer_fits(s))
+        return "the check 'invariants' needs a volume with a primary";
     const char *why = absence_refuses(s);
     why = why ? why : accidents_refuse(s);
     why = why ? why : rescues_refuse(s);
@@ -340,6 +347,19 @@ static void begin_homes(struct cluster *cluster)
     homes_begin(&cluster->homes, &cluster->identity);
 }
 
+static bool never(struct cluster *cluster)
+{
+    (void)cluster;
+    return false;
+}
+
+/* Clients know the files' numbers without a lookup. So the state that an isolated replica shows
+ * (RL6 of primary_backup/reader.c) must have them before a fault can strike at once. */
+static void await_pins(struct cluster *cluster)
+{
+    cluster_wait(cluster, never, contract_timing(&cluster->contract).heartbeat);
+}
+
 /* All nodes start; the first makes the volume, the others join. */
 static bool begin(struct cluster *cluster)
 {
@@ -361,6 +381,9 @@ static bool begin(struct cluster *cluster)
     if (!good)
         run_broken(run, "start", "the cluster does not come together: %s", why ? why : "it ended");
     good = good && bulk_run(cluster);
+    if (good && run->scenario->inspect & INSPECT_INVARIANTS &&
+        contract_reads_alone(&cluster->contract))
+        await_pins(cluster);
     turns_begin(cluster);
     places_begin(cluster);
     resize_begin(cluster);
@@ -385,12 +408,21 @@ static bool begin(struct cluster *cluster)
         cluster->observers = observers_new(cluster);
     if (good)
         cluster->lock_files = lock_files_new(cluster);
+    if (good)
+        cluster->observer = observer_new(cluster);
     return good;
+}
+
+static void stop_observing(struct cluster *cluster)
+{
+    observer_free(cluster->observer);
+    cluster->observer = NULL;
 }
 
 static void cluster_free(struct system *system)
 {
     struct cluster *cluster = cluster_of(system);
+    stop_observing(cluster);
     accidents_end(cluster);
     timelines_end(cluster);
     turns_end(cluster);
@@ -420,6 +452,7 @@ static void cluster_free(struct system *system)
     hash_free(&cluster->mounts.receipts);
     acts_end(&cluster->acts);
     cluster_chunks_free(cluster);
+    connections_end(cluster);
     if (!cluster->place.registry)
         sim_registry_free(cluster->registry);
     free(cluster);
@@ -518,7 +551,8 @@ static void lose_disk(struct cluster_node *node)
         cluster_lazy_restore(node);
         return;
     }
-    if (!cluster_has_other(node->cluster, node) || !cluster_chunks_may_lose(node->cluster)) /* C4 */
+    if (node->in_accident || !cluster_has_other(node->cluster, node) ||
+        !cluster_chunks_may_lose(node->cluster)) /* C4 */
         return;
     node_lose(node, "loses its disk");
     node_start(node);
@@ -583,6 +617,12 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t number, 
     case FAULT_REGISTRY_CUT:
         registry_fault(node, kind, begins, strength);
         break;
+    case FAULT_REGISTRY_DELAY:
+        sim_registry_hold(cluster->registry, node->number, begins);
+        break;
+    case FAULT_DISCONNECT:
+        connections_break(node, strength);
+        break;
     default:
         INVARIANT(false); /* Y2 */
     }
@@ -599,9 +639,22 @@ static struct sim_disk *node_disk(struct system *system, uint32_t node)
     return cluster_of(system)->nodes[node].base.disk;
 }
 
+static uint64_t victims(struct system *system, enum victim victim)
+{
+    return observer_victims(cluster_of(system)->observer, victim);
+}
+
+/* The inspection damages and reopens the replicas on purpose. */
+static void inspect(struct system *system)
+{
+    stop_observing(cluster_of(system));
+    cluster_inspect(system);
+}
+
 static void stepped(struct system *system)
 {
     struct cluster *cluster = cluster_of(system);
+    observer_stepped(cluster->observer); /* first: a process that dies has still done this step */
     for (uint32_t i = 0; i < cluster->node_count; i++)
         node_stepped(&cluster->nodes[i]);
     accidents_stepped(cluster);
@@ -659,13 +712,15 @@ const struct system_ops system_primary = {
               BIT(SLOW_LINKS) | BIT(REGISTRY_OUTAGE) | BIT(REGISTRY_CUT) | BIT(HAND_OVER) |
               BIT(RESTART) | BIT(SLOW_CPU) | BIT(LOW_BANDWIDTH) | BIT(CLOCK_YEAR) |
               BIT(CLIENT_OUTAGE) | BIT(CLIENT_KILL) | BIT(CLIENT_DEATH) | BIT(CLIENT_CLOCK) |
-              BIT(RESTORE) | BIT(CLONE) | BIT(REGISTRY_RESTORE) | BIT(SHUTDOWN),
+              BIT(RESTORE) | BIT(CLONE) | BIT(REGISTRY_RESTORE) | BIT(SHUTDOWN) | BIT(DISCONNECT) |
+              BIT(REGISTRY_DELAY),
     .locks = true,
     .net_first = CLUSTER_FIRST,
     .fault = fault,
     .node_env = node_env,
     .node_disk = node_disk,
+    .victims = victims,
     .give_up = cluster_give_up,
     .at_rest = at_rest,
-    .inspect = cluster_inspect,
+    .inspect = inspect,
 };

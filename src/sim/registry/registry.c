@@ -356,6 +356,11 @@ void sim_registry_cut(struct sim_registry *service, uint32_t number, bool there,
             watches_resume(c, false);
 }
 
+uint64_t sim_registry_revision(const struct sim_registry *service)
+{
+    return service->revision;
+}
+
 void sim_registry_lossy(struct sim_registry *service, unsigned per_million)
 {
     service->options.lost_per_million = per_million;

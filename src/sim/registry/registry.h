@@ -56,6 +56,8 @@ void sim_registry_close(struct registry *registry);
 void sim_registry_outage(struct sim_registry *service, bool on);
 /* Requests of this node do not get there / answers and watches do not come back. */
 void sim_registry_cut(struct sim_registry *service, uint32_t number, bool there, bool back);
+/* Changes of this node, also of a process that has died, wait on their way until that is off. */
+void sim_registry_hold(struct sim_registry *service, uint32_t number, bool on);
 void sim_registry_lossy(struct sim_registry *service, unsigned per_million);
 /* Breaks every watch of the node: each is told `lost`. */
 void sim_registry_break(struct sim_registry *service, uint32_t number);
@@ -70,6 +72,8 @@ void sim_registry_put(struct sim_registry *service, const struct registry_write 
 /* The value as the service has it; false: there is no such key. Valid until the next step. */
 bool sim_registry_peek(const struct sim_registry *service, const char *key, struct bytes *value,
                        uint64_t *revision);
+
+uint64_t sim_registry_revision(const struct sim_registry *service);
 
 /* sim_registry_put of one key; data NULL deletes it. */
 static inline void sim_registry_set(struct sim_registry *service, const char *key,

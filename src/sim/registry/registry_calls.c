@@ -117,6 +117,8 @@ static void arrived(struct env_timer *timer)
 {
     struct call *call = CALL_OF(timer, arrival);
     struct connection *c = call->connection;
+    if (call->writes && c->service->held >> c->number & 1)
+        return;
     call->under_way = false;
     if (reaches(c)) {
         c->heard_ns = c->service->env->ops->mono_ns(c->service->env);
@@ -127,6 +129,17 @@ static void arrived(struct env_timer *timer)
     }
     if (call->over)
         call_free(call);
+}
+
+void sim_registry_hold(struct sim_registry *service, uint32_t number, bool on)
+{
+    const uint64_t bit = UINT64_C(1) << number;
+    service->held = on ? service->held | bit : service->held & ~bit;
+    for (struct connection *c = service->connections; !on && c; c = c->next)
+        for (struct call *call = c->calls; c->number == number && call; call = call->next)
+            if (call->under_way && !call->arrival.impl)
+                service->env->ops->timer_start(service->env, &call->arrival,
+                                               service_delay(service));
 }
 
 /* --- sending --- */

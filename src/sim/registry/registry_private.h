@@ -81,6 +81,7 @@ struct sim_registry {
     struct sim_registry_options options;
     bool outage;
     uint64_t cut_there, cut_back; /* bit n: of node n */
+    uint64_t held;                /* likewise: sim_registry_hold */
     uint64_t revision;
     struct entry *items; /* in the order of keys */
     uint32_t item_count, item_room;

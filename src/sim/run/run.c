@@ -311,17 +311,15 @@ void run_result_free(struct run_result *result)
 
 static bool refuse_faults(const struct scenario *s, const struct system_ops *ops, struct text *why)
 {
-    for (uint32_t i = 0; i < s->fault_count; i++) {
-        if (s->faults[i].off || (ops->faults >> s->faults[i].kind & 1))
-            continue;
-        text_add(why, "the system %s takes no fault %s; it takes", ops->word,
-                 fault_word(s->faults[i].kind));
-        for (unsigned kind = 0; kind < FAULT_KIND_COUNT; kind++)
-            if (ops->faults >> kind & 1)
-                text_add(why, " %s", fault_word((enum fault_kind)kind));
-        return true;
-    }
-    return false;
+    const uint64_t unknown = scenario_fault_kinds(s) & ~ops->faults;
+    if (!unknown)
+        return false;
+    text_add(why, "the system %s takes no fault %s; it takes", ops->word,
+             fault_word((enum fault_kind)__builtin_ctzll(unknown)));
+    for (unsigned kind = 0; kind < FAULT_KIND_COUNT; kind++)
+        if (ops->faults >> kind & 1)
+            text_add(why, " %s", fault_word((enum fault_kind)kind));
+    return true;
 }
 
 void run_drop_faults(struct scenario *scenario)
@@ -381,6 +379,10 @@ static bool refuse(const struct scenario *scenario, struct text *why)
     }
     if (scenario->workload == WORKLOAD_LOCKS && !ops->locks) {
         text_add(why, "the system %s has no locks", ops->word);
+        return true;
+    }
+    if (scenario->inspect & INSPECT_INVARIANTS && !ops->victims) {
+        text_add(why, "the system %s has no check 'invariants'", ops->word);
         return true;
     }
     const char *sentence = ops->refuses ? ops->refuses(scenario) : NULL;

@@ -15,6 +15,7 @@
 #ifndef PACTFS_SIM_RUN_H
 #define PACTFS_SIM_RUN_H
 
+#include "sim/run/coverage.h"
 #include "sim/scenario/scenario.h"
 
 /* Who wants to see what happens, as it happens. */
@@ -34,6 +35,7 @@ struct run_result {
     uint64_t simulated_ns, events;
     uint64_t transactions, done, unknown, failed; /* clients' */
     uint64_t fired[FAULT_KIND_COUNT];
+    struct coverage coverage;
     uint32_t undecided; /* promises whose check took more than its limits */
     bool ended;         /* the system ended before the end, as it may: see run_ends in system.h */
     struct history *history; /* the caller's after the run */

@@ -32,7 +32,8 @@ static bool is_network(enum fault_kind kind)
 static bool needs_process(enum fault_kind kind)
 {
     return kind != FAULT_DISK_FULL && kind != FAULT_ROT && kind != FAULT_DISK_LOST &&
-           kind != FAULT_REGISTRY_OUTAGE && kind != FAULT_REGISTRY_CUT && !fault_hits_client(kind);
+           kind != FAULT_REGISTRY_OUTAGE && kind != FAULT_REGISTRY_CUT &&
+           kind != FAULT_REGISTRY_DELAY && !fault_hits_client(kind);
 }
 
 static const char *victim_word(enum fault_kind kind)
@@ -184,32 +185,39 @@ static void keep_active(struct running *r, const struct run_active *fault, uint6
     r->env->ops->timer_start(r->env, &kept->timer, lasts);
 }
 
-struct draws {
-    uint64_t where, lasts;
-    uint32_t strength;
-};
-
-static bool begin(struct run_line *line, const struct draws *draws)
+bool fault_begin(struct run_active *fault, const struct fault_draws *draws)
 {
-    struct running *r = line->r;
-    struct run_active fault = {.r = r, .kind = line->fault->kind};
-    if (is_network(fault.kind)) {
+    struct running *r = fault->r;
+    if (r->fault_times >= r->run.scenario->faults_most)
+        return false;
+    if (is_network(fault->kind)) {
         r->network_touched = true;
-        if (!network_fault_begin(r, &fault, draws->where))
+        if (!network_fault_begin(r, fault, draws->where))
             return false;
     } else {
-        const struct scenario *s = r->run.scenario;
+        if (!may_begin(r, fault->kind, fault->node))
+            return false;
+        run_say(&r->run, "fault", "%s of %s %u begins", fault_word(fault->kind),
+                victim_word(fault->kind), fault->node);
+        node_fault_begin(r, fault, draws->strength, draws->lasts);
+    }
+    if (fault_lasts(fault->kind))
+        keep_active(r, fault, draws->lasts);
+    r->fault_times++;
+    r->run.result->fired[fault->kind]++;
+    return true;
+}
+
+static bool begin(const struct run_line *line, const struct fault_draws *draws)
+{
+    const struct scenario *s = line->r->run.scenario;
+    struct run_active fault = {.r = line->r, .kind = line->fault->kind};
+    if (is_network(fault.kind))
+        network_fault_choose(line->r, &fault, draws->where);
+    else
         fault.node =
             (uint32_t)(draws->where % (fault_hits_client(fault.kind) ? s->clients : s->nodes));
-        if (!may_begin(r, fault.kind, fault.node))
-            return false;
-        run_say(&r->run, "fault", "%s of %s %u begins", fault_word(fault.kind),
-                victim_word(fault.kind), fault.node);
-        node_fault_begin(r, &fault, draws->strength, draws->lasts);
-    }
-    if (line->fault->lasts.most_ns)
-        keep_active(r, &fault, draws->lasts);
-    return true;
+    return fault_begin(&fault, draws);
 }
 
 static uint64_t in_range(struct chance *chance, struct scenario_range range)
@@ -228,16 +236,11 @@ static void wait_for_next(struct run_line *line)
 static void due(struct env_timer *timer)
 {
     struct run_line *line = (struct run_line *)(void *)timer;
-    struct running *r = line->r;
-    struct draws draws; /* F1: one after another, always */
+    struct fault_draws draws; /* F1: one after another, always */
     draws.where = chance_next(&line->chance);
     draws.strength = (uint32_t)(chance_next(&line->chance) >> 32);
     draws.lasts = in_range(&line->chance, line->fault->lasts);
-    if (r->fault_times < r->run.scenario->faults_most && begin(line, &draws)) {
-        r->fault_times++;
-        line->times++;
-        r->run.result->fired[line->fault->kind]++;
-    }
+    line->times += begin(line, &draws);
     if (line->times < line->fault->most)
         wait_for_next(line);
 }
@@ -256,12 +259,14 @@ void faults_begin(struct running *r, uint64_t seed)
         if (!line->fault->off && line->fault->most)
             wait_for_next(line);
     }
+    strikes_begin(r);
 }
 
 void faults_end(struct running *r)
 {
     for (uint32_t i = 0; i < r->run.scenario->fault_count; i++)
         r->env->ops->timer_stop(r->env, &r->lines[i].timer);
+    strikes_end(r);
     while (r->active)
         end_active(r->active);
     r->run.healed = true;
@@ -278,6 +283,7 @@ void faults_end(struct running *r)
 
 void faults_free(struct running *r)
 {
+    strikes_end(r);
     while (r->active)
         remove_active(r->active);
 }

@@ -45,23 +45,52 @@ static void choose_link(const struct running *r, struct run_active *fault, uint6
     fault->to = (fault->node + 1 + (uint32_t)(draw & 0xffffffff) % (all - 1)) % all;
 }
 
+static bool is_of_all(enum fault_kind kind)
+{
+    return kind == FAULT_PARTITION || kind == FAULT_LOSSY;
+}
+
+static bool is_of_link(enum fault_kind kind)
+{
+    return kind == FAULT_CUT || kind == FAULT_CLOG;
+}
+
+void network_fault_choose(const struct running *r, struct run_active *fault, uint64_t draw)
+{
+    if (is_of_link(fault->kind))
+        choose_link(r, fault, draw);
+    else if (fault->kind == FAULT_LOW_BANDWIDTH) /* of a client, too */
+        fault->node = (uint32_t)(draw >> 32) % all_nodes(r);
+    else if (!is_of_all(fault->kind))
+        fault->node = (uint32_t)(draw >> 32) % r->run.scenario->nodes;
+}
+
+/* Most links of a strike are between two nodes, in either direction. */
+void network_fault_aim(const struct running *r, struct run_active *fault, uint64_t draw)
+{
+    const uint32_t nodes = r->run.scenario->nodes, victim = fault->node;
+    if (is_of_all(fault->kind))
+        fault->node = 0;
+    if (!is_of_link(fault->kind))
+        return;
+    const uint32_t ends = nodes > 1 && draw % 4 ? nodes : all_nodes(r);
+    const uint32_t other = (victim + 1 + (uint32_t)(draw >> 32) % (ends - 1)) % ends;
+    fault->node = draw & 4 ? victim : other;
+    fault->to = draw & 4 ? other : victim;
+}
+
 bool network_fault_begin(struct running *r, struct run_active *fault, uint64_t draw)
 {
     struct sim *sim = r->run.sim;
     const uint32_t first = r->ops->net_first;
     uint32_t factor = 10 + (uint32_t)(draw >> 8) % 91;
-    bool whole = fault->kind == FAULT_PARTITION || fault->kind == FAULT_LOSSY;
-    if (fault->kind == FAULT_CUT || fault->kind == FAULT_CLOG)
-        choose_link(r, fault, draw);
-    else if (fault->kind == FAULT_LOW_BANDWIDTH) /* of a client, too */
-        fault->node = (uint32_t)(draw >> 32) % all_nodes(r);
-    else if (!whole)
-        fault->node = (uint32_t)(draw >> 32) % r->run.scenario->nodes;
     if (r->on[fault->kind] & BIT(fault->node))
         return false;
     const char *word = fault_word(fault->kind);
-    if (whole)
+    if (is_of_all(fault->kind))
         run_say(&r->run, "fault", "%s begins", word);
+    else if (is_of_link(fault->kind))
+        run_say(&r->run, "fault", "%s of node %u begins, towards %u", word, fault->node, fault->to);
     else
         run_say(&r->run, "fault", "%s of node %u begins", word, fault->node);
     switch (fault->kind) {

@@ -6,6 +6,7 @@
 #define PACTFS_SIM_RUN_PRIVATE_H
 
 #include "core/base/chance.h"
+#include "core/base/hash_table.h"
 #include "core/env/env.h"
 #include "sim/run/system.h"
 #include "workload/workload.h"
@@ -49,6 +50,20 @@ struct run_active {
     uint64_t set;      /* of a partition */
 };
 
+/* The random numbers of one fault. */
+struct fault_draws {
+    uint64_t where, lasts;
+    uint32_t strength;
+};
+
+struct run_strikes {
+    struct env_timer timer; /* of the next one */
+    enum trigger awaited;   /* by it; TRIGGER_NONE: only its time */
+    uint32_t subject;
+    bool subject_is_client;
+    struct hash_table states; /* that are in the coverage */
+};
+
 struct running {
     struct run run;
     const struct system_ops *ops;
@@ -58,6 +73,7 @@ struct running {
     struct workload *workload;
     struct run_client clients[SCENARIO_CLIENTS_MAX];
     struct run_line lines[SCENARIO_FAULTS_MAX];
+    struct run_strikes strikes;
     struct run_active *active;
     uint64_t on[FAULT_KIND_COUNT]; /* bit n: such a fault of node n has not ended */
     uint32_t fault_times;          /* over all kinds */
@@ -90,8 +106,18 @@ const struct run_client *clients_busy(const struct running *r);
 void faults_begin(struct running *r, uint64_t seed);
 void faults_end(struct running *r); /* all of them, for good */
 void faults_free(struct running *r);
+/* Of a fault whose kind and victim are set. False: it can do nothing now (F3). */
+bool fault_begin(struct run_active *fault, const struct fault_draws *draws);
 
-/* run_network.c: those between nodes. False: it could not begin. */
+/* run_strikes.c. Ending twice does no harm. */
+void strikes_begin(struct running *r);
+void strikes_end(struct running *r);
+
+/* run_network.c: those between nodes. */
+void network_fault_choose(const struct running *r, struct run_active *fault, uint64_t draw);
+/* Instead, for a strike: completes a fault of any kind whose `node` is its victim. */
+void network_fault_aim(const struct running *r, struct run_active *fault, uint64_t draw);
+/* False: it could not begin. */
 bool network_fault_begin(struct running *r, struct run_active *fault, uint64_t draw);
 void network_fault_end(struct running *r, const struct run_active *fault);
 

@@ -66,6 +66,8 @@ struct system_ops {
                   uint32_t strength);
     struct env *(*node_env)(struct system *system, uint32_t node); /* NULL while it is down */
     struct sim_disk *(*node_disk)(struct system *system, uint32_t node);
+    /* Bit n: node n, or for VICTIM_HOLDER client n, has this role now. May be NULL. */
+    uint64_t (*victims)(struct system *system, enum victim victim);
     /* Ends every transaction that is under way with an unknown outcome. */
     void (*give_up)(struct system *system);
     /* Everything at rest (replicas have what there is, nothing is under way inside). */
@@ -97,6 +99,11 @@ __attribute__((format(printf, 3, 4))) void run_say(struct run *run, const char *
 /* The whole system lost its memory at once (a history event for DURABILITY); transactions under way
  * were given up before. */
 void run_crashed(struct run *run, const char *text);
+/* A protocol event has happened at this node or client. A strike may be waiting for it. */
+void run_trigger(struct run *run, enum trigger event, uint32_t subject);
+/* For the run's coverage: an abstract state; a rare situation. */
+void run_reached(struct run *run, enum state_scope scope, uint64_t state);
+void run_situation(struct run *run, enum situation situation);
 uint64_t run_random(struct run *run);
 uint32_t run_below(struct run *run, uint32_t n);
 /* Random numbers for the component with this number in the network, which disturb no others. */

@@ -95,7 +95,8 @@ static enum err read_line(struct reading *r, struct word line, struct seen *seen
         return key_unknown(r, key);
     if (!value.text.len)
         return reading_refuse(r, value.column, "'%s' has no value", key_word(index));
-    if (seen->line[index] && !word_is(key, "fault") && !word_is(key, "option"))
+    if (seen->line[index] && !word_is(key, "fault") && !word_is(key, "strikes") &&
+        !word_is(key, "option"))
         return reading_refuse(r, key.column, "'%s' was given in line %u already", key_word(index),
                               seen->line[index]);
     seen->line[index] = r->line;
@@ -120,7 +121,7 @@ static enum err refuse_whole(struct reading *r, const struct seen *seen)
 static enum err read_lines(struct reading *r, struct bytes text)
 {
     struct seen seen = {{0}};
-    STATIC_ASSERT(sizeof seen.line / sizeof seen.line[0] >= 20, "a line for each key");
+    STATIC_ASSERT(sizeof seen.line / sizeof seen.line[0] >= 21, "a line for each key");
     for (; text.len; r->line++) {
         const uint8_t *end = memchr(text.data, '\n', text.len);
         size_t len = end ? (size_t)(end - text.data) : text.len;
@@ -213,7 +214,9 @@ static enum err set_key(struct reading *r, struct word key, struct word value)
     if (word_is(key, "fault") || word_is(key, "option"))
         return reading_refuse(r, 1, "write %s.%s", key_word(index),
                               word_is(key, "fault") ? "power-cut=off" : "KEY=VALUE");
-    if (!value.text.len)
+    if (word_is(key, "strikes")) /* in a file they add up */
+        scenario_keep_strikes(r->scenario, 0);
+    else if (!value.text.len)
         return reading_refuse(r, 1, "'%s' has no value", key_word(index));
     return key_read(r, index, value);
 }

@@ -20,6 +20,7 @@
  *     heal      = 10s               # within which the system must come to rest, and make progress
  *     fault     = power-cut every 2s..5s
  *     fault     = pause every 3s..9s for 100ms..2s, at most 3
+ *     strikes   = kill primary after view+5ms for 1s   # see strike.h
  *     check     = durability, structure, scrub
  *     swarm     = yes               # each seed leaves out some faults and turns some knobs
  *     option    = segment-bytes 65536   # of the system
@@ -38,6 +39,7 @@
 #include "check/verdict.h"
 #include "core/base/chance.h"
 #include "core/base/text.h"
+#include "sim/scenario/strike.h"
 #include "workload/workload.h"
 
 #define SCENARIO_FAULTS_MAX   40u
@@ -80,7 +82,9 @@
     X(RESTORE, "restore", true, "the power fails; a node starts first, from an old image")        \
     X(CLONE, "clone", true, "a node stands still, and a clone of it runs meanwhile")              \
     X(REGISTRY_RESTORE, "registry-restore", true, "a stale node starts first, with its registry") \
-    X(SHUTDOWN, "shutdown", true, "all nodes stop in order; all but one start again")
+    X(SHUTDOWN, "shutdown", true, "all nodes stop in order; all but one start again")             \
+    X(DISCONNECT, "disconnect", false, "a node's connections break, and both ends hear of it")    \
+    X(REGISTRY_DELAY, "registry-delay", true, "a node's changes reach the registry only afterwards")
 
 enum fault_kind {
 #define X(code, word, lasts, text) FAULT_##code,
@@ -88,6 +92,8 @@ enum fault_kind {
 #undef X
         FAULT_KIND_COUNT
 };
+
+#define FAULT_BIT(code) (UINT64_C(1) << FAULT_##code)
 
 static inline bool fault_hits_client(enum fault_kind kind)
 {
@@ -105,10 +111,11 @@ struct scenario_fault {
     bool off;                           /* left out by swarm, by hand or by shrinking */
 };
 
-enum scenario_inspect {                        /* bits: what else is looked at, besides promises */
-                        INSPECT_STRUCTURE = 1, /* the tree of files is one: fs_check */
-                        INSPECT_SCRUB = 2,     /* every checksum and the index are right */
-                        INSPECT_REBUILD = 4,   /* an index made anew from the log says the same */
+enum scenario_inspect {                         /* bits: what else is looked at, besides promises */
+                        INSPECT_STRUCTURE = 1,  /* the tree of files is one: fs_check */
+                        INSPECT_SCRUB = 2,      /* every checksum and the index are right */
+                        INSPECT_REBUILD = 4,    /* an index made anew from the log says the same */
+                        INSPECT_INVARIANTS = 8, /* after every event: sim/observer/observer.h */
 };
 
 struct scenario {
@@ -123,6 +130,8 @@ struct scenario {
     uint32_t faults_most; /* times over all kinds; UINT32_MAX: no bound. For shrinking */
     struct scenario_fault faults[SCENARIO_FAULTS_MAX];
     uint32_t fault_count;
+    struct strike strikes[STRIKES_MAX];
+    uint32_t strike_count;
     uint32_t promises; /* bit n: promise n has to hold */
     uint32_t inspect;  /* enum scenario_inspect */
     bool swarm;
@@ -170,6 +179,12 @@ void scenario_set_option(struct scenario *scenario, const char *key, uint64_t nu
 void scenario_vary_option(struct scenario *scenario, struct chance *chance, const char *key,
                           uint64_t otherwise);
 
+/* Bit n: a line that is on, or a strike, has the kind n. */
+uint64_t scenario_fault_kinds(const struct scenario *scenario);
+/* Drops all strikes but the first `count`. */
+void scenario_keep_strikes(struct scenario *scenario, uint32_t count);
+
 const char *fault_word(enum fault_kind kind);
+bool fault_lasts(enum fault_kind kind); /* it has a duration */
 
 #endif

@@ -22,6 +22,7 @@ enum key_kind {
     KEY_FAULTS_MOST,
     KEY_CHECK,
     KEY_FAULT,
+    KEY_STRIKES,
     KEY_OPTION,
 };
 
@@ -56,6 +57,7 @@ static const struct key keys[] = {
     {"heal", KEY_TIME, AT(heal_ns), 0, {SECOND / 1000, NS_MAX}},
     {"operations", KEY_NUMBER, AT(operations), 0, {0, UINT32_MAX}},
     {"fault", KEY_FAULT, 0, 0, NO_LIMITS},
+    {"strikes", KEY_STRIKES, 0, 0, NO_LIMITS},
     {"faults-most", KEY_FAULTS_MOST, AT(faults_most), 0, NO_LIMITS},
     {"check", KEY_CHECK, 0, 0, NO_LIMITS},
     {"swarm", KEY_SWITCH, AT(swarm), 0, NO_LIMITS},
@@ -88,13 +90,14 @@ enum err key_unknown(struct reading *r, struct word word)
     for (unsigned i = 0; i < KEYS; i++)
         words[i] = keys[i].word;
     words[KEYS] = NULL;
-    return reading_unknown(r, word,
-                           &(struct unknown){"key",
-                                             "the keys are system, nodes, contract, workload, "
-                                             "clients, keys, acts, reads, durable, syncs, think, "
-                                             "length, heal, operations, fault, faults-most, check, "
-                                             "swarm, option and expect",
-                                             words});
+    return reading_unknown(
+        r, word,
+        &(struct unknown){"key",
+                          "the keys are system, nodes, contract, workload, "
+                          "clients, keys, acts, reads, durable, syncs, think, "
+                          "length, heal, operations, fault, strikes, faults-most, check, "
+                          "swarm, option and expect",
+                          words});
 }
 
 static void *place_of(struct scenario *scenario, const struct key *key)
@@ -273,6 +276,8 @@ enum err key_read(struct reading *r, unsigned index, struct word value)
         return read_checks(r, value);
     case KEY_FAULT:
         return read_fault_line(r, value);
+    case KEY_STRIKES:
+        return read_strikes(r, value);
     case KEY_OPTION:
         return read_option_line(r, value);
     }
@@ -314,6 +319,9 @@ void key_print(const struct scenario *scenario, unsigned index, struct text *tex
         break;
     case KEY_CHECK:
         print_checks(scenario, text);
+        break;
+    case KEY_STRIKES:
+        print_strikes(scenario, text);
         break;
     case KEY_FAULT:
     case KEY_OPTION:

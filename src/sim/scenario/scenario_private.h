@@ -61,6 +61,12 @@ void print_duration(uint64_t ns, struct text *text);
 /* What read_fault reads. */
 void print_fault(const struct scenario_fault *fault, struct text *text);
 
+/* --- strike.c --- */
+
+/* Appends them. */
+enum err read_strikes(struct reading *r, struct word value);
+void print_strikes(const struct scenario *scenario, struct text *text);
+
 /* --- scenario_keys.c: the keys --- */
 
 /* Sets a key of the table, or "fault" and "option" as lines of a file. */

@@ -27,13 +27,20 @@ static const struct {
 static const struct {
     const char *word;
     enum scenario_inspect bit;
-} inspects[] = {
-    {"structure", INSPECT_STRUCTURE}, {"scrub", INSPECT_SCRUB}, {"rebuild", INSPECT_REBUILD}};
+} inspects[] = {{"structure", INSPECT_STRUCTURE},
+                {"scrub", INSPECT_SCRUB},
+                {"rebuild", INSPECT_REBUILD},
+                {"invariants", INSPECT_INVARIANTS}};
 #define INSPECTS (sizeof inspects / sizeof *inspects)
 
 const char *fault_word(enum fault_kind kind)
 {
     return kind < FAULT_KIND_COUNT ? faults[kind].word : "?";
+}
+
+bool fault_lasts(enum fault_kind kind)
+{
+    return faults[kind].lasts;
 }
 
 /* --- words --- */
@@ -334,11 +341,12 @@ static enum err read_check(struct reading *r, struct word word)
     for (unsigned i = 0; i < PROMISE_COUNT; i++)
         words[INSPECTS + i] = promise_word((enum promise)i);
     words[INSPECTS + PROMISE_COUNT] = NULL;
-    return reading_unknown(r, word,
-                           &(struct unknown){"check",
-                                             "write structure, scrub, rebuild or a promise, as "
-                                             "linearisable (pactfs check --promises)",
-                                             words});
+    return reading_unknown(
+        r, word,
+        &(struct unknown){"check",
+                          "write structure, scrub, rebuild, invariants or a promise, as "
+                          "linearisable (pactfs check --promises)",
+                          words});
 }
 
 enum err read_checks(struct reading *r, struct word value)

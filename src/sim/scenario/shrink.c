@@ -73,6 +73,27 @@ static void shrink_faults(struct shrinking *k)
                 first += part;
 }
 
+/* The strikes after it keep their times, unless they depend on an event. */
+static bool offer_without_strike(struct shrinking *k, uint32_t index)
+{
+    struct shrink_state candidate = *k->state;
+    struct scenario *s = &candidate.scenario;
+    struct strike *strike = &s->strikes[index];
+    if (index + 1 < s->strike_count && strike[1].after == TRIGGER_NONE) {
+        strike[1].after = strike->after;
+        strike[1].delay_ns += strike->delay_ns;
+    }
+    memmove(strike, strike + 1, (s->strike_count - index - 1) * sizeof *strike);
+    scenario_keep_strikes(s, s->strike_count - 1);
+    return offer(k, &candidate);
+}
+
+static void shrink_strikes(struct shrinking *k)
+{
+    for (uint32_t i = k->state->scenario.strike_count; i-- > 0;)
+        offer_without_strike(k, i);
+}
+
 /* --- numbers --- */
 
 struct number {
@@ -218,6 +239,7 @@ struct shrink_count scenario_shrink(struct shrink_state *state, shrink_try *atte
     INVARIANT(!state->scenario.swarm);
     for (uint32_t round = 0, before = 0; round < ROUNDS_MAX && !k.stopped; round++) {
         shrink_faults(&k);
+        shrink_strikes(&k);
         shrink_length(&k);
         shrink_numbers(&k);
         shrink_options(&k);

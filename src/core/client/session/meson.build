@@ -6,6 +6,7 @@ core_sources += files(
   'leaving.c',
   'locks.c',
   'position.c',
+  'probe.c',
   'remote.c',
   'rest.c',
   'session.c',

@@ -14,6 +14,7 @@ core_sources += files(
   'planned.c',
   'silent.c',
   'primary.c',
+  'probe.c',
   'reader.c',
   'room.c',
   'stream.c',

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * state.c: the abstract state of a volume: what its protocol's next decisions depend on, without
+ * times, numbers and the names of the nodes. The search prefers runs that reach rare ones.
+ */
+#include "sim/observer/private.h"
+
+enum log_relation {
+    LOG_TORN,
+    LOG_BEHIND, /* it lacks acknowledged records */
+    LOG_CURRENT,
+    LOG_UNIQUE,         /* it has a last record that no other replica has */
+    LOG_FOREIGN,        /* others have its last record, but the view's primary has not */
+    LOG_FORKED_EARLIER, /* than the log of the view's primary, by the timestamps */
+    LOG_FORKED_LATER,
+};
+
+static enum log_relation relation_of(const struct observer *o, const struct observed *r)
+{
+    const struct observed *primary = replica_of(o, o->view.primary);
+    if (r->last == RECORD_UNKNOWN)
+        return LOG_TORN;
+    const bool is_foreign =
+        primary && primary->last != RECORD_UNKNOWN && !holds(o, primary->last, r->last);
+    if (is_foreign && !holds(o, r->last, primary->last))
+        return stamp_compare(r->probe.last, primary->probe.last) > 0 ? LOG_FORKED_LATER
+                                                                     : LOG_FORKED_EARLIER;
+    if (!holds(o, r->last, o->acknowledged))
+        return LOG_BEHIND;
+    if (r->last != o->acknowledged && has_unique_record(o, r))
+        return LOG_UNIQUE;
+    return is_foreign ? LOG_FOREIGN : LOG_CURRENT;
+}
+
+static uint64_t with_flags(uint64_t state, const bool *flags, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        state = state << 1 | flags[i];
+    return state;
+}
+
+static uint64_t replica_state(const struct observer *o, const struct observed *r)
+{
+    const struct primary_probe *p = &r->probe;
+    const bool flags[] = {view_has(&o->view, r->number),
+                          r->number == o->view.primary,
+                          r->env && p->view != o->view.number,
+                          r->excused,
+                          p->fenced,
+                          p->frozen,
+                          p->proposal != PROPOSAL_NONE,
+                          p->yields || p->stopping,
+                          p->part == PART_PRIMARY && earlier_holder(o, r)};
+    return with_flags((uint64_t)p->part << 3 | relation_of(o, r), flags,
+                      sizeof flags / sizeof *flags);
+}
+
+/* What a replica's own decisions also depend on. */
+static uint64_t with_surroundings(const struct observer *o, const struct observed *r,
+                                  uint64_t state)
+{
+    const struct observed *primary = replica_of(o, o->view.primary);
+    const bool flags[] = {r->probe.stopping, r->env && r->probe.view + 1 < o->view.number,
+                          o->view.count < o->cluster->contract.least,
+                          primary && primary->probe.part == PART_PRIMARY,
+                          primary && primary->env && earlier_holder(o, primary)};
+    return with_flags(state, flags, sizeof flags / sizeof *flags);
+}
+
+/* A sum does not depend on the order of the nodes. */
+bool note_states(struct observer *o)
+{
+    const uint64_t was = o->state;
+    o->state = 0;
+    for (struct observed *r = o->replicas; r < o->replicas + o->count; r++) {
+        const uint64_t state = replica_state(o, r), own = with_surroundings(o, r, state);
+        const uint64_t mixed = (state + 1) * UINT64_C(0x9e3779b97f4a7c15);
+        o->state += (mixed ^ mixed >> 29) * UINT64_C(0xbf58476d1ce4e5b9);
+        if (own != r->state)
+            run_reached(o->run, STATE_OF_REPLICA, own);
+        r->state = own;
+    }
+    if (o->state != was)
+        run_reached(o->run, STATE_OF_VOLUME, o->state);
+    return o->state != was;
+}
