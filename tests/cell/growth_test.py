@@ -72,7 +72,7 @@ class Growth(site.Case):
         first, second, third = self.cell(3)
         first.create('v')
         writers = [self.start_writer(first.mount('v') + '/w')]
-        self.assertIn('remove replicas', first.run('volume', 'set', 'v', 'replicas=1', '--on', 'n1').stdout)
+        self.assertIn('remove replicas', first.run('volume', 'set', 'v', 'replicas=1', '--on', 'n1', '--yes').stdout)
         until('one replica is left', lambda: self.members(first) == 1)
         first.wait_healthy('v')
         for node in third, second:

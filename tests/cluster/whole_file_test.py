@@ -270,7 +270,7 @@ class WholeFile(unittest.TestCase):
         self.assertEqual({name: draft['saved'] for name, draft in saved.items()}, {'new': 'file', 'old': 'changes'})
         self.assertIn(saved['old']['id'], self.pactfs('cache', 'list'))
         self.assertIn('must exist', self.pactfs('cache', 'recover', saved['old']['id'], f'{here}/missing', code=1))
-        self.assertIn('--force', self.pactfs('cache', 'recover', saved['new']['id'], f'{here}/other', code=1))
+        self.assertIn('--overwrite', self.pactfs('cache', 'recover', saved['new']['id'], f'{here}/other', code=1))
         self.assertIn('no unpublished changes', self.pactfs('cache', 'delete', '../state', code=1))
         for name, draft in saved.items():
             self.assertIn('would discard', self.pactfs('cache', 'delete', draft['id'], '--dry-run'))

@@ -11,12 +11,13 @@ const struct verb demo_commands[] = {
      .summary = "start a cell on this machine, to try any contract",
      .text = "It starts one node process for each replica, three at least, and mounts a volume. "
              "The verbs below inject faults.",
-     .flags =
-         FLAGS(REPEATED("--contract", "PRESET|KEY=VALUE|FILE",
-                        "the contract (default: strong); can be repeated"),
-               FLAG("--nodes", "N", "how many nodes, from 1 to 7"),
-               FLAG("--mounts", "N", "how many clients, from 1 to 4; the second mounts at ./demo2"),
-               FLAG("--mount", "DIR", "the mount point (default: ./demo)"), HOMES),
+     .flags = FLAGS(
+         REPEATED("--contract", "PRESET|KEY=VALUE|FILE",
+                  "the contract (default: strong); can be repeated"),
+         FLAG("--nodes", "N", "how many nodes, from 1 to 7"),
+         FLAG("--mounts", "N", "how many clients, from 1 to 4; the second mounts at ./demo2"),
+         FLAG("--mount", "DIR", "the mount point (default: ./demo)"), HOMES,
+         HIDDEN("--keep", NULL)), /* the homes of a demo that does not start, for their logs */
      .examples = "pactfs demo\n"
                  "pactfs demo --contract replicas=5 --contract read=one --mounts 2",
      .run = command_demo,
