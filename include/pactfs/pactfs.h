@@ -32,7 +32,8 @@
  *               the calls that were too much have got -ENOBUFS
  *   -EBUSY      pactfs_commit, pactfs_rollback: another call of the transaction is under way
  *   -ESTALE     of the volume as it was: that is not kept (any more). Of an open file: the volume
- *               has lost changes that this connection had seen (docs/operate/mounts.md); open again
+ *               has lost changes that this connection had seen (docs/operate/mounts.md). All
+ *               further changes then fail with -EIO: connect again
  *   -ETIMEDOUT  the volume was out of reach for too long, and the call was not made
  *   -EIO        likewise, but it is not known whether the call was made
  *

@@ -34,8 +34,9 @@ static void name_silent_clients(const struct errand *errand)
         char hint[512];
         hint_print(hint, sizeof hint, "pactfs volume evict %s %s", name, machine);
         (void)fprintf(stderr,
-                      "waiting up to %llu s for the silent client %s. If it is switched off: %s\n",
-                      answer_number(client, "left_ms") / 1000 + 1, machine, hint);
+                      "waiting for the silent client %s, whose grace period ends in %llu s. If it "
+                      "is switched off: %s\n",
+                      machine, answer_number(client, "left_ms") / 1000 + 1, hint);
     }
     json_decref(volume);
     free(home);

@@ -20,11 +20,13 @@
 #include "backup/settings.h"
 #include "backup/snapshots.h"
 #include "core/base/assert.h"
+#include "core/base/past.h"
 #include "core/contract/traits.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "io/nofollow.h"
 #include "node/mount/time_text.h"
+#include "node/report_json.h"
 
 #define ATTEMPTS  3u /* when the primary changes meanwhile */
 #define SECOND_NS UINT64_C(1000000000)
@@ -385,12 +387,57 @@ static enum err resume_upload(struct making *m)
     return err;
 }
 
+static bool covers(struct bytes seen, struct bytes other)
+{
+    LOCAL_ARENA(arena);
+    struct cursor first = cursor_over(seen.data, seen.len),
+                  second = cursor_over(other.data, other.len);
+    const struct past has = get_past(&first, &arena), wanted = get_past(&second, &arena);
+    return second.bad || (!first.bad && past_covers(&has, &wanted));
+}
+
+/* Each site of a multi-site volume has another state. An earlier state passes its predecessor's
+ * clock on to the next backup. */
+static enum err follow_seen(struct making *m, struct store_error *error)
+{
+    const struct bytes last = {(const uint8_t *)m->last_seen.data, m->last_seen.len};
+    const struct bytes seen = m->source.state ? last : source_seen(&m->source);
+    const char *absent = m->source.moment.left_out;
+    text_clear(&m->seen);
+    text_add_bytes(&m->seen, seen.data, seen.len);
+    m->begin.seen = (struct bytes){(const uint8_t *)m->seen.data, m->seen.len};
+    if (!covers(seen, last))
+        return err_say(error, ERR_USAGE,
+                       "the reachable replicas lack changes that the last backup has%s%s. Back up "
+                       "when all sites run. If those changes are lost, keep that backup, and name "
+                       "another target",
+                       absent[0] ? "; they cannot reach " : "", absent);
+    if (m->source.is_outdated && absent[0])
+        return err_say(error, ERR_USAGE,
+                       "the reachable replicas lack changes that this machine has made or seen; "
+                       "they cannot reach %s. Back up when all sites run",
+                       absent);
+    if (m->source.is_outdated)
+        (void)complain("warning: the volume has lost changes that this machine had seen");
+    if (absent[0])
+        (void)complain("warning: the backup lacks what was changed at %s during the outage",
+                       absent);
+    return OK;
+}
+
 /* Pins the state, and fills `begin` for it. CONFLICT: BS1 needs a new chain. */
 static enum err hold_state(struct making *m, struct store_error *error)
 {
     m->held_ns = now_ns(m);
     enum err err = source_hold(&m->source, &m->begin.at);
     source_name_history(&m->source, &m->begin);
+    if (err == ERR_TIMEOUT && m->source.moment.left_out[0])
+        err = err_say(error, ERR_USAGE,
+                      "%s may have finished changes that have not arrived. See: pactfs volume show "
+                      "%s",
+                      m->source.moment.left_out, m->place.volume);
+    if (err == OK && !source_has_common_stamps(&m->source))
+        err = follow_seen(m, error);
     if (err == OK && !backup_place_settle(&m->place))
         err = ERR_UNREACHABLE;
     if (err == OK && m->has_last)

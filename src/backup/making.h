@@ -31,7 +31,7 @@ struct making {
     } pace;
     /* the backup before */
     struct backup_begin last;
-    struct text last_name, last_settings;
+    struct text last_name, last_settings, last_seen;
     bool has_last; /* also if this one is full */
     bool goes_on, sealed;
     bool full_due;   /* in S3: the increment only finds out whether anything has changed */
@@ -43,6 +43,7 @@ struct making {
     struct backup_begin begin;
     json_t *settings;
     char *settings_text; /* of `begin` */
+    struct text seen;    /* likewise */
     json_t *snapshots;   /* that its chain has (snapshots.h) */
     struct text omitted; /* settings */
     struct resume resume;

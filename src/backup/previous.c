@@ -35,10 +35,20 @@ static bool is_too_long(struct chain_size chain)
     return chain.backups >= SHELF_CHAIN_MAX || chain.links >= SHELF_LINKS_MAX;
 }
 
+/* `begin` may be this run's own. */
+static void take_seen(struct making *m, const struct backup_begin *begin)
+{
+    struct text seen = {0};
+    text_add_bytes(&seen, begin->seen.data, begin->seen.len);
+    text_free(&m->last_seen);
+    m->last_seen = seen;
+}
+
 static void take_begin(struct making *m, const struct backup_begin *begin)
 {
     m->last = *begin;
-    m->last.name = m->last.settings = (struct bytes){NULL, 0};
+    m->last.name = m->last.settings = m->last.seen = (struct bytes){NULL, 0};
+    take_seen(m, begin);
     m->has_last = true;
     text_clear(&m->last_name);
     text_clear(&m->last_settings);
@@ -84,6 +94,16 @@ static int check_secret(const struct shelf *shelf)
     return EXIT_DONE;
 }
 
+/* A full backup takes the newest one's place too. */
+static void take_seen_of(struct making *m, const char *path)
+{
+    struct archive *archive = NULL;
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0 && archive_open(fd, m->secret, &archive) == OK)
+        take_seen(m, archive_begin(archive));
+    archive_free(archive);
+}
+
 /* Bases the new backup on the newest one, if that can be restored. */
 static void choose_base(struct making *m, const struct shelf *shelf)
 {
@@ -95,6 +115,8 @@ static void choose_base(struct making *m, const struct shelf *shelf)
     m->has_last = true;
     m->sealed = last->sealed;
     memcpy(m->head, last->head, SEAL_HEAD);
+    if (!source_has_common_stamps(&m->source))
+        take_seen_of(m, last->path);
     for (uint32_t i = shelf->count - 1; i < shelf->count;
          i = shelf->list[i].whole ? shelf->count : shelf_before(shelf, i)) {
         chain.links++;
@@ -307,5 +329,7 @@ void previous_free(struct making *m)
 {
     text_free(&m->last_name);
     text_free(&m->last_settings);
+    text_free(&m->last_seen);
+    text_free(&m->seen);
     free(m->again);
 }

@@ -70,7 +70,7 @@ static struct shelved *add(struct shelf *shelf, const char *path, const struct a
     snprintf(one->path, sizeof one->path, "%s", path);
     snprintf(one->name, sizeof one->name, "%.*s", (int)begin->name.len, begin->name.data);
     note_snapshots(one, begin->settings);
-    one->begin.name = one->begin.settings = (struct bytes){NULL, 0};
+    one->begin.name = one->begin.settings = one->begin.seen = (struct bytes){NULL, 0};
     if (head)
         memcpy(one->head, head, SEAL_HEAD);
     return one;

@@ -176,12 +176,9 @@ static void say_waiting(void *ctx, const char *why)
     fprintf(stderr, "waiting: %s\n", why);
 }
 
-static void say_outdated(void *ctx)
+static void note_outdated(void *ctx)
 {
-    (void)ctx;
-    fputs("pactfs: warning: the backup lacks changes that this machine has seen, because no "
-          "reachable replica has them. Back up again when all replicas run\n",
-          stderr);
+    ((struct source *)ctx)->is_outdated = true;
 }
 
 static enum err open_cell(struct source *source, const char *home, const struct volume_id *volume)
@@ -196,7 +193,7 @@ static enum err open_cell(struct source *source, const char *home, const struct 
                              .waits = say_waiting,
                              .heard = heard,
                              .ready = answered,
-                             .events = {.forgot = say_outdated, .ctx = source}};
+                             .events = {.forgot = note_outdated, .ctx = source}};
     connection_aim(c, volume);
     mounts_note_seen(home, volume);
     enum err err = connection_open(c);
@@ -241,11 +238,13 @@ static enum err await_answer(struct source *source)
     return source->err;
 }
 
-enum err source_hold(struct source *source, uint64_t *at)
+static enum err hold(struct source *source, uint64_t *at)
 {
     struct env *env = source->env;
     const uint64_t latest = UINT64_MAX; /* clocks may have been ahead, and stamps still are */
     moment_init(&source->moment, source->inner, env->ops->random(env) | 1);
+    source->moment.passes_barrier =
+        source->of_cell && !source->state && !source_is_byzantine(source);
     source->answered = false;
     source->held = true;
     source->replica = 0;
@@ -259,6 +258,32 @@ enum err source_hold(struct source *source, uint64_t *at)
     source->reads = err == OK;
     *at = source->moment.time;
     return err;
+}
+
+static enum err await_write_leases(struct source *source)
+{
+    struct ask *ask = source_ask(
+        source, &(struct fs_op){.code = FS_GETATTR, .ino = FS_ROOT_INO, .flags = FS_BEGIN_BARRIER});
+    const enum err err = source_await(ask);
+    source_done(ask);
+    return err;
+}
+
+/* Whoever finds the source outdated has to know which sites are unreachable. */
+enum err source_hold(struct source *source, uint64_t *at)
+{
+    enum err err = source_is_byzantine(source) ? await_write_leases(source) : OK;
+    if (err == OK)
+        err = hold(source, at);
+    if (err != ERR_FORKED || !source->is_outdated)
+        return err;
+    source_let_go(source);
+    return hold(source, at);
+}
+
+struct bytes source_seen(const struct source *source)
+{
+    return remote_seen(source->connection.stack.remote);
 }
 
 void source_name_history(const struct source *source, struct backup_begin *begin)

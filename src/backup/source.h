@@ -70,6 +70,7 @@ struct source {
     bool of_snapshot; /* likewise: `state` is the number of a snapshot */
     uint32_t replica; /* that has answered since it was held */
     bool switched;    /* another one has, or this one has begun the state anew */
+    bool is_outdated; /* no reachable replica has all that this machine has seen */
     bool of_cell, answered, closed, held, reads;
     struct store_error error;
 };
@@ -79,8 +80,11 @@ struct source {
  * follow. */
 enum err source_open(struct source *source, const char *home, const struct volume_id *volume);
 /* From now on the volume is what it is now, or was; *at is the time of the stamp that names that.
- * NOTSUP: it is served by an earlier version of PactFS; SNAPSHOT_GONE: it is not kept as it was. */
+ * NOTSUP: it is served by an earlier version of PactFS; SNAPSHOT_GONE: it is not kept as it was.
+ * The present state lies behind a barrier, which may name somebody in moment.left_out. */
 enum err source_hold(struct source *source, uint64_t *at);
+/* Of a multi-site volume: the vector clock of all answers. Valid until the next one. */
+struct bytes source_seen(const struct source *source);
 /* Sets `ancestry` and `view` for the state that is held. */
 void source_name_history(const struct source *source, struct backup_begin *begin);
 struct backup_reading source_reading(const struct source *source);

@@ -151,7 +151,7 @@ enum err upload_find_interrupted(struct upload *upload, struct backup_begin *nex
 void upload_begin(struct upload *upload, const struct backup_begin *begin)
 {
     upload->begin = *begin;
-    upload->begin.name = upload->begin.settings = (struct bytes){NULL, 0};
+    upload->begin.name = upload->begin.settings = upload->begin.seen = (struct bytes){NULL, 0};
     upload->backup = stored_of(begin);
     upload->sent = upload->rate = 0;
     upload->next_checkpoint = 1;

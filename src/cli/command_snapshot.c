@@ -19,6 +19,7 @@
 #include "cli/cli.h"
 #include "cli/snapshot_local.h"
 #include "core/registry/records.h"
+#include "core/replica/barrier.h"
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/client/errand.h"
@@ -108,12 +109,57 @@ static enum err change(struct errand *errand, enum fs_code code, const char *nam
     return err;
 }
 
+/* The sites that a barrier leaves out now; "" if there are none. */
+static const char *absent_sites(struct errand *errand, char out[BARRIER_NAMES_MAX])
+{
+    struct fs_op *op = &errand_request(errand)->op;
+    op->code = FS_BEGIN;
+    op->txn = 1;
+    op->flags = FS_BEGIN_AT | FS_BEGIN_BARRIER;
+    op->state_time = UINT64_MAX;
+    const enum err err = errand_do(errand);
+    if (!barrier_names(errand_result(errand), out)[0] && err != OK)
+        (void)snprintf(out, BARRIER_NAMES_MAX, "another site");
+    return out;
+}
+
+/* An exit code. If all sites answer and lack this machine's changes, those are lost for good. */
+static int pass_barrier(struct errand *errand, const char *volume, const char *name)
+{
+    char names[BARRIER_NAMES_MAX];
+    enum err err = change(errand, FS_MKDIR, name);
+    if (err == ERR_FORKED && absent_sites(errand, names)[0]) {
+        output_code(err_name(err));
+        return complain("no snapshot was taken: the reachable replicas of '%s' lack changes that "
+                        "this machine has made or seen; they cannot reach %s. Take it when all "
+                        "sites run",
+                        volume, names);
+    }
+    if (err == ERR_FORKED) {
+        (void)complain("warning: '%s' has lost changes that this machine had seen", volume);
+        err = change(errand, FS_MKDIR, name);
+    }
+    barrier_names(errand_result(errand), names);
+    if (err == ERR_TIMEOUT && names[0]) {
+        output_code(err_name(err));
+        return complain("no snapshot was taken: %s may have finished changes that have not "
+                        "arrived. See: pactfs volume show %s",
+                        names, volume);
+    }
+    if (err == OK && names[0])
+        (void)complain("warning: the snapshot lacks what was changed at %s during the outage",
+                       names);
+    return err == OK ? EXIT_DONE : refused(errand, volume, name, err);
+}
+
 static int take(const struct arguments *arguments, struct errand *errand, const char *const *words)
 {
     const char *volume = words[0], *name = words[1];
     struct snapshot_found found;
-    enum err err = change(errand, FS_MKDIR, name);
-    err = err ? err : snapshot_find(errand, name, &found);
+    const int code = pass_barrier(errand, volume, name);
+    if (code != EXIT_DONE)
+        return code;
+    const enum err err = snapshot_find(errand, name, &found);
     if (err != OK)
         return refused(errand, volume, name, err);
     if (option_given(arguments, "--json"))

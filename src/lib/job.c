@@ -78,7 +78,7 @@ void job_ask(struct job *job, void (*then)(struct job *job))
     struct executor *executor = executor_of(job);
     const struct remote *remote = job->volume->connection.stack.remote;
     const enum err fenced =
-        remote && !job->call->txn ? fencing_of_library(remote, &job->request.op) : OK;
+        remote ? fencing_of_library(remote, &job->request.op, job->call->txn != NULL) : OK;
     job->then = then;
     if (fenced != OK)
         job->request.err = fenced;

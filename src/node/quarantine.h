@@ -41,7 +41,7 @@ enum quarantine_kind {
     QUARANTINE_CHUNKS,   /* data/ is as a data disk: chunks/UUID/... */
     QUARANTINE_OBJECTS,  /* data/ names objects that stay in their bucket meanwhile */
     QUARANTINE_REGISTRY, /* data/ has a registry member's files */
-    QUARANTINE_WITNESS,  /* a store without files, which proves that its volume lost changes */
+    QUARANTINE_WITNESS, /* proves that its volume lost changes: a store without files, or nothing */
 };
 
 struct quarantine_item {

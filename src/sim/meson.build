@@ -19,7 +19,7 @@ sim_sources += files('registry/registry.c', 'registry/registry_calls.c', 'regist
 sim_sources += files('volume/system_volume.c', 'volume/volume_acts.c', 'volume/volume_inspect.c',
   'volume/volume_node.c', 'volume/volume_rot.c')
 # a replicated volume on a cluster of nodes
-sim_sources += files('cluster/append_watch.c', 'cluster/cluster_appenders.c', 'cluster/cluster_away.c', 'cluster/cluster_bulk.c', 'cluster/cluster_watchers.c', 'cluster/cluster_chunks.c', 'cluster/cluster_cold.c', 'cluster/cluster_data_nodes.c', 'cluster/cluster_editor.c', 'cluster/cluster_client.c', 'cluster/cluster_contract.c', 'cluster/cluster_guests.c', 'cluster/cluster_hoard.c', 'cluster/cluster_inspect.c', 'cluster/cluster_lazy.c', 'cluster/cluster_limits.c', 'cluster/cluster_savers.c', 'cluster/cluster_locks.c',
+sim_sources += files('cluster/append_watch.c', 'cluster/cluster_appenders.c', 'cluster/cluster_away.c', 'cluster/cluster_barrier.c', 'cluster/cluster_bulk.c', 'cluster/cluster_watchers.c', 'cluster/cluster_chunks.c', 'cluster/cluster_cold.c', 'cluster/cluster_data_nodes.c', 'cluster/cluster_editor.c', 'cluster/cluster_client.c', 'cluster/cluster_contract.c', 'cluster/cluster_guests.c', 'cluster/cluster_hoard.c', 'cluster/cluster_inspect.c', 'cluster/cluster_lazy.c', 'cluster/cluster_limits.c', 'cluster/cluster_savers.c', 'cluster/cluster_locks.c',
   'cluster/cluster_node.c', 'cluster/cluster_past.c', 'cluster/cluster_places.c', 'cluster/cluster_resize.c', 'cluster/cluster_rot.c', 'cluster/cluster_sole.c', 'cluster/cluster_transaction.c', 'cluster/cluster_turns.c',
   'cluster/cluster_view.c', 'cluster/system_primary.c')
 sim_sources += files('cluster/cluster_rescue.c', 'cluster/cluster_timelines.c', 'cluster/cluster_tolerance.c')

@@ -346,6 +346,29 @@ class Faults(Case):
             worker = self.worker(0)
         self.assertIn('3 attempts were lost', self.jobs('wait', job, code=125).stderr)
 
+    def test_a_lost_attempt_cannot_store_to_a_mapping(self):
+        silent = self.worker(1)
+        write(f'{self.work}/file', 'one')
+        write(f'{self.work}/job.py', f'''if True:
+            import mmap, os, signal
+            os.chdir('{self.work}')
+            again = os.path.exists('again')
+            with open('file', 'r+b') as file, mmap.mmap(file.fileno(), 3) as memory:
+                memory[:] = b'new' if again else b'old'
+                print('stored', flush=True)
+                memory.flush() if again else signal.pause()''')
+        job = self.submit(f'exec /usr/bin/python3 {self.work}/job.py')
+        self.printed(job, 'stored')
+        write(f'{self.work}/again', '')
+        self.worker(0, '--lost-after', '1s')
+        self.sides[1].process.send_signal(signal.SIGSTOP)
+        try:
+            self.jobs('wait', job)
+        finally:
+            self.sides[1].process.send_signal(signal.SIGCONT)
+        self.wait_for('the first gives up', lambda: re.search(f'{job}: (ended|lost|exit)', read(silent.log)))
+        self.assertEqual([read(f'{side.where}/file') for side in reversed(self.sides)], ['new', 'new'])
+
     def test_output_that_does_not_fit(self):
         self.good(self.nodes[0], 'volume-create', name='small', contract='preset = strong\nsize = 64M\n')
         small = self.mount(self.nodes[0], volume='small', name='small').where

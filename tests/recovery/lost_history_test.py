@@ -179,6 +179,7 @@ class Restored(Case):
         writer.fails('os.fsync(file)', 'memory.flush()', 'fcntl.lockf(file, fcntl.LOCK_EX)')
         library.fails('write', 'write')
         library.does('open', 'read')
+        library.fails('write')  # it may remember what the volume has lost
         reader.does(f'assert os.pread(file, 99, 0) == {NEWER}')
         self.assertNotIn('lost_histories', desk.mount_status(reading))
         self.assert_intact(where)

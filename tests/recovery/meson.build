@@ -7,6 +7,7 @@ recovery_tests += ['backup_history', 'lost_positions']
 recovery_tests += 'patience'
 recovery_tests += ['mount_restart', 'lost_history']
 recovery_tests += 'eviction'
+recovery_tests += ['barrier', 'fences']
 recovery_tests += 'health'
 recovery_tests += 'snapshots'
 recovery_tests += 'addresses'

@@ -54,6 +54,7 @@ static void pack_begin(const struct backup_begin *begin, struct arena *arena,
     out->volume = binary((struct bytes){begin->volume, sizeof begin->volume});
     out->name = binary(begin->name);
     out->settings = binary(begin->settings);
+    out->seen = binary(begin->seen);
     out->made = begin->made;
     out->at = begin->at;
     out->view = begin->view;
@@ -217,6 +218,7 @@ static enum err unpack_begin(const Pactfs__Backup__Begin *m, struct backup_begin
     memcpy(out->volume, m->volume.data, sizeof out->volume);
     out->name = bytes_of(m->name);
     out->settings = bytes_of(m->settings);
+    out->seen = bytes_of(m->seen);
     out->made = m->made;
     out->at = m->at;
     out->view = m->view;

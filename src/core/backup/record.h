@@ -51,6 +51,7 @@ struct backup_begin {
     uint8_t volume[16];
     struct bytes name;
     struct bytes settings;    /* see backup/settings.h; may be empty */
+    struct bytes seen;        /* of a multi-site volume: the vector clock of `at`; or empty */
     int64_t made;             /* nanoseconds since 1970 */
     uint64_t at;              /* the state: the time of a stamp */
     struct ancestry ancestry; /* of `at` */

@@ -299,6 +299,24 @@ static struct controller_step hand_over(struct plane *plane, struct cell_volume 
     return clients.text[0] ? step_waits_because(AWAIT_CLIENT, 0, clients.text) : under_way(volume);
 }
 
+/* AS5: a replica that the step would take away too early; or 0. */
+static uint32_t undrained(struct plane *plane, const struct places_view *there,
+                          const struct placement *p)
+{
+    const struct cell_volume *volume = there->volume;
+    struct placement_on next = {.count = p->count};
+    memcpy(next.nodes, p->replicas, sizeof next.nodes);
+    for (uint32_t i = 0; i < volume->record.replica_count && contract_is_lazy(&volume->contract);
+         i++) {
+        const uint32_t node = volume->record.replicas[i];
+        const struct rm_removal removal = {node, volume->revision, places_there(there, node)};
+        if (!placement_allows(&next, node) && catalog_node(&plane->catalog, node) &&
+            !plane->ops->drain(plane, volume, &removal))
+            return node;
+    }
+    return 0;
+}
+
 static struct controller_step place(struct plane *plane, struct cell_volume *volume,
                                     const struct places_view *there, bool may_balance)
 {
@@ -312,6 +330,9 @@ static struct controller_step place(struct plane *plane, struct cell_volume *vol
     if (next == PLACEMENT_HAND_OVER)
         return hand_over(plane, volume, there, p.to);
     if (next == PLACEMENT_CHANGE) {
+        const uint32_t sender = undrained(plane, there, &p);
+        if (sender)
+            return step_waits(AWAIT_UNSENT, sender);
         assignment_change(plane, volume, &p, &move);
         return under_way(volume);
     }

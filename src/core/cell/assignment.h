@@ -12,6 +12,8 @@
  *   AS3  A move that clients hold up is given up only when it has itself lasted for its deadline.
  *        The primary counts the wait across all attempts, which include those of earlier moves.
  *   AS4  A voter that is being repaired counts as away: it gets no role, and replaces no replica.
+ *   AS5  A multi-site replica is taken away only by a node whose own replica has drained it
+ *        (core/replica/gossip/peer_barrier.h).
  */
 #ifndef PACTFS_CORE_CELL_ASSIGNMENT_H
 #define PACTFS_CORE_CELL_ASSIGNMENT_H

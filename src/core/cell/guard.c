@@ -375,7 +375,11 @@ enum replica_fate guard_tick(struct guard *guard)
     fate = facts.knows_views ? watch(guard, &facts, fate) : REPLICA_STAYS;
     INVARIANT(fate != REPLICA_PURGED || facts.gone); /* GU2 */
     INVARIANT(fate != REPLICA_REDUNDANT || is_replaced(&facts));
-    return facts.state == REPLICA_CLOSED && !wanted && !guard_busy(guard) ? fate : REPLICA_STAYS;
+    if (facts.state != REPLICA_CLOSED || wanted || guard_busy(guard))
+        return REPLICA_STAYS;
+    if (fate != REPLICA_STAYS)
+        guard_keep_progress(guard, 0);
+    return fate;
 }
 
 /* --- beginning and end --- */

@@ -20,6 +20,8 @@
  *        merely lags changes nothing. A takeover also depends on the node's incarnation, because
  *        the replica may hear of its fence only afterwards.
  *   GU4  A witness forgets committed changes that the volume has lost only after it was preserved.
+ *   GU5  The home notes, outside the replica's directory, how far its store has committed changes
+ *        on the disk. A store that ends before that has been restored alone, and is fenced.
  */
 #ifndef PACTFS_CELL_GUARD_H
 #define PACTFS_CELL_GUARD_H
@@ -60,6 +62,10 @@ struct guard_ops {
     /* Copies the open store, and quarantines the copy if guard_copy_is_current; then, later,
      * guard_preserved. */
     void (*preserve)(void *ctx, enum preserve_cause cause);
+    /* Keeps a proof that the volume has lost changes up to this time of a stamp. May be NULL. */
+    void (*note_loss)(void *ctx, uint64_t time);
+    /* GU5: the time of a stamp; 0: there is none. It need not be durable. May be NULL. */
+    void (*keep_progress)(void *ctx, uint64_t time);
     bool (*keep_fenced)(void *ctx, enum fence_cause cause); /* durably */
     void (*restart)(void *ctx);                             /* the replica manager, later */
     void (*say)(void *ctx, const char *line);
@@ -75,6 +81,7 @@ struct guard_options {
     struct lineage *lineage; /* the caller may read it */
     const char *node_name;
     enum fence_cause fenced; /* as it was kept */
+    uint64_t progress;       /* likewise */
     uint64_t keep_ns;        /* a replica that went elsewhere is kept so long */
 };
 

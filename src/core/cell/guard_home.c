@@ -28,6 +28,7 @@ struct request_of_manager {
     enum concern concern;
     enum fence_cause cause;
     bool granted;
+    uint64_t time;
 };
 
 static void run_may_overwrite(void *argument)
@@ -67,11 +68,44 @@ static bool keep_fenced(struct rm_guard *face, enum fence_cause cause)
     return request.granted;
 }
 
+static void run_note_loss(void *argument)
+{
+    const struct request_of_manager *request = argument;
+    request->guard->options.ops->note_loss(request->guard->options.ctx, request->time);
+}
+
+static void note_loss(struct rm_guard *face, uint64_t time)
+{
+    struct request_of_manager request = {.guard = OWNER(face, struct guard, face), .time = time};
+    if (request.guard->options.ops->note_loss)
+        request.guard->options.ops->enter(request.guard->options.ctx, run_note_loss, &request);
+}
+
+void guard_keep_progress(struct guard *guard, uint64_t time)
+{
+    if (time != guard->progress && guard->options.ops->keep_progress)
+        guard->options.ops->keep_progress(guard->options.ctx, time);
+    guard->progress = time;
+}
+
+/* GU5. An empty store is copied anyway. */
+static void fence_if_restored(struct guard *guard, struct stamp last)
+{
+    if (!guard->options.ops->keep_progress || !last.time || last.time >= guard->progress)
+        return;
+    guard->options.ops->say(guard->options.ctx,
+                            "the replica lacks changes that it has had, as after a restore");
+    guard->face.fenced = FENCE_OLD_HOME; /* also if the disk refuses it */
+    if (keep(guard, FENCE_OLD_HOME))
+        guard_keep_progress(guard, 0);
+}
+
 struct rm_guard *guard_attach(struct guard *guard, struct store *store)
 {
     lineage_load(guard->face.lineage, store);
     INVARIANT(!guard->face.lineage->current); /* core/replica/lineage.h, LN2 */
     guard->seen_last = store_last_stamp(store);
+    fence_if_restored(guard, guard->seen_last);
     guard->seen_view = guard->face.lineage->view.number;
     return &guard->face;
 }
@@ -120,6 +154,10 @@ static bool waits(struct incarnation_user *user)
 void guard_note_progress(struct guard *guard, const struct guard_facts *facts)
 {
     struct rm_status status = status_of(facts);
+    const struct stamp safe =
+        stamp_less(status.committed, status.durable) ? status.committed : status.durable;
+    if (facts->state == REPLICA_OPEN && has_views(facts) && (!status.whole || safe.time))
+        guard_keep_progress(guard, status.whole ? safe.time : 0); /* GU5 */
     if (!status.member || !has_views(facts))
         return;
     if (status.fenced == FENCE_NONE && status.view.number != guard->seen_view)
@@ -146,12 +184,14 @@ void guard_follow(struct guard *guard)
 void guard_home_begin(struct guard *guard)
 {
     guard->progress_timer.fire = progress_due;
+    guard->progress = guard->options.progress;
     guard->user = (struct incarnation_user){.tell = hear_standing, .waits = waits};
     guard->face =
         (struct rm_guard){.lineage = guard->options.lineage,
                           .may_overwrite = may_overwrite,
                           .may_forget = may_forget,
                           .keep_fenced = keep_fenced,
+                          .note_loss = note_loss,
                           .fenced = guard->options.fenced,
                           .standing = incarnation_add(guard->options.incarnation, &guard->user)};
 }

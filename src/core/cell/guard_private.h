@@ -59,6 +59,7 @@ struct guard {
     struct env_timer progress_timer;
     struct stamp seen_last;
     uint64_t seen_view;
+    uint64_t progress; /* GU5 */
 };
 
 static inline struct guard_facts guard_look(const struct guard *guard)
@@ -96,6 +97,7 @@ void guard_look_up(struct guard *guard, const struct guard_facts *facts);
 /* guard_home.c */
 void guard_home_begin(struct guard *guard);
 void guard_home_end(struct guard *guard);
+void guard_keep_progress(struct guard *guard, uint64_t time);
 void guard_note_progress(struct guard *guard, const struct guard_facts *facts);
 
 #endif

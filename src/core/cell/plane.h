@@ -54,12 +54,15 @@ struct plane_ops {
 
     /* Of this node's replica. False: it does not run. */
     bool (*status)(struct plane *plane, const struct cell_volume *volume, struct rm_status *out);
-    /* The next three are for a replica that runs. */
+    /* The next four are for a replica that runs. */
     uint64_t (*live_bytes)(struct plane *plane, const struct cell_volume *volume);
     /* Have clients held up a move of this age for too long? `what` names those that hold it
      * up now, if any do. */
     bool (*is_held_up)(struct plane *plane, const struct cell_volume *volume, uint64_t age_ns,
                        struct store_error *what);
+    /* As rm_ops.drain; only for a multi-site volume. */
+    bool (*drain)(struct plane *plane, const struct cell_volume *volume,
+                  const struct rm_removal *removal);
     /* Ends with plane_handed_over. */
     void (*hand_over)(struct plane *plane, struct cell_volume *volume, uint32_t to,
                       enum successor_history successor);

@@ -49,6 +49,7 @@ enum awaited {
     AWAIT_REPLICA, /* its node runs, but the primary does not hear it [node] */
     AWAIT_DISK,    /* full, or read-only [node] */
     AWAIT_COPY,    /* [node, progress] */
+    AWAIT_UNSENT,  /* it is to be removed, and may have the only copy of changes [node] */
     /* a spare for a new replica */
     AWAIT_SPACE,     /* [node, bytes that are needed] */
     AWAIT_SLOTS,     /* it has as many replicas as a node may have [node] */

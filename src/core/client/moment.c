@@ -17,6 +17,11 @@ static struct moment *moment_of(struct executor *executor)
 
 /* --- asking for the state --- */
 
+static bool barrier_is_due(const struct moment *moment)
+{
+    return moment->passes_barrier && !moment->named;
+}
+
 static void ask(struct moment *moment, enum fs_code code, void (*answered)(struct request *request))
 {
     struct request *request = &moment->request;
@@ -26,6 +31,8 @@ static void ask(struct moment *moment, enum fs_code code, void (*answered)(struc
     request->op.code = code;
     request->op.txn = moment->txn;
     request->op.flags = code == FS_BEGIN ? FS_BEGIN_AT : 0;
+    if (barrier_is_due(moment) && code == FS_BEGIN)
+        request->op.flags |= FS_BEGIN_BARRIER;
     request->op.state_time = code == FS_BEGIN ? moment->time : 0;
     request->done = answered;
     request->ctx = moment;
@@ -78,7 +85,9 @@ static void begun(struct request *request)
     uint64_t time = request->result.state_time, clock = request->result.clock;
     void (*done)(void *ctx, enum err err) = moment->done;
     struct ancestry ancestry = {0};
-    if (err == OK)
+    if (barrier_is_due(moment) && (err != OK || clock))
+        barrier_names(&request->result, moment->left_out);
+    else if (err == OK)
         (void)ancestry_decode(request->result.value, &ancestry);
     request_end(request);
     moment->asking = false;

@@ -18,6 +18,7 @@
 
 #include "core/base/timeline.h"
 #include "core/client/executor.h"
+#include "core/replica/barrier.h"
 
 struct moment {
     struct executor executor; /* comes first */
@@ -29,6 +30,8 @@ struct moment {
     bool unproven;            /* M5: it was begun again where the history is unknown */
     bool named;               /* it is known which */
     bool of_snapshot;
+    bool passes_barrier;              /* set it before it begins: core/replica/barrier.h */
+    char left_out[BARRIER_NAMES_MAX]; /* whom that has named */
     bool begun, asking;
     enum err lost; /* not OK: M2 */
     struct request *waiting, **waiting_end;

@@ -39,7 +39,9 @@ static void say_see(struct speaker *s, const struct contract *c)
         c->replicate == REPLICATE_BAYOU ? "bayou" : "gossip");
     say(s, "Changes are seen in causal order: a client that sees a change also sees everything "
            "that its author had seen, or later versions of that. A mount has monotonic reads and "
-           "reads its own writes, also after it switches to another replica.");
+           "reads its own writes, also after it switches to another replica. If no reachable "
+           "replica has those for five times failover, its open files give errors, and it then "
+           "shows older data.");
     say(s, "Two machines may change the same file concurrently. Then the later version keeps the "
            "name, and the other becomes a conflict copy; a file that one deletes and the other "
            "changes is kept. pactfs conflict list shows the conflicts, and merges versions.");
@@ -95,7 +97,8 @@ static void say_rest(struct speaker *s, const struct contract *c)
            "differs, or was restored from an old backup, sends the changes that only it has, and "
            "is then rebuilt.");
     explain_versions(s, c);
-    say(s, "A snapshot holds what the replica that takes it has received by then.");
+    say(s, "A snapshot or backup waits for the changes of all reachable sites, and names the "
+           "others. It fails if it would lack changes that its own machine has seen.");
     s->topic = EXPLAIN_PROOF;
     say(s, "Tested in simulated cells of three and five replicas that are partitioned, crash and "
            "lose messages. The clients' histories are checked against these guarantees. pactfs sim "

@@ -179,8 +179,9 @@ static void say_see(struct speaker *s, const struct contract *c, const struct ti
     }
     say(s,
         "Locks (flock, fcntl) hold among the programs of all machines, and outlive the primary. A "
-        "machine that is silent for %s loses them to others that want them; its programs get an "
-        "error (EIO) if they continue to rely on them.",
+        "machine that is silent for %s loses them to others that want them; their holders then get "
+        "an "
+        "error (EIO) for every change until they unlock.",
         t->silence);
     say_transactions(s, c, t);
     say_joint(s, c);

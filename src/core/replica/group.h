@@ -13,6 +13,7 @@
 #include "core/env/net.h"
 #include "core/membership/view.h"
 #include "core/registry/registry.h"
+#include "core/replica/barrier.h"
 #include "core/replica/guarded.h"
 #include "core/store/store.h"
 #include "core/wire/message.h"
@@ -52,6 +53,10 @@ struct group_ops {
     /* Nobody else can have committed anything until `since`: an answer that rests on what was read
      * then may go. False: clients_release runs when it is so. */
     bool (*confirms)(struct group *group, uint64_t since);
+    /* The other sites' half of a barrier. AGAIN: call again later. OK: `out` has the unreachable
+     * ones. TIMEOUT: it has those whose changes do not arrive. NULL: there are no sites. */
+    enum err (*gather)(struct group *group, struct replica_barrier *barrier,
+                       struct barrier_sites *out);
     /* A client misses a snapshot. True: it may be about to appear here. Or NULL. */
     bool (*expects_snapshot)(struct group *group);
     /* What an answer rests on, for its client to show to others; or NULL (the function). */

@@ -32,6 +32,8 @@ struct rm_guard {
     bool (*may_forget)(struct rm_guard *guard);
     /* Makes `fenced` durable with this value. False: it could not. */
     bool (*keep_fenced)(struct rm_guard *guard, enum fence_cause cause);
+    /* A client has seen changes up to this time of a stamp, which the volume lacks. May be NULL. */
+    void (*note_loss)(struct rm_guard *guard, uint64_t time);
     /* To be read only in rm_new and rm_stands. */
     enum fence_cause fenced;
     struct rm_standing standing;

@@ -167,6 +167,13 @@ struct rm_scrub {
     void *ctx;                            /* for that */
 };
 
+/* The wish to take a multi-site replica out of the volume. */
+struct rm_removal {
+    uint32_t node;
+    uint64_t revision; /* of the volume's record */
+    bool is_reachable; /* if not, the administrator has accepted a loss */
+};
+
 typedef void rm_done(void *ctx, enum err err); /* runs once */
 
 struct rm_ops {
@@ -186,6 +193,9 @@ struct rm_ops {
     /* Which nodes shall have a replica: as the registry says, now and at each change. A member that
      * is not among them is taken out of the view, as soon as there are `least` others. */
     void (*assigned)(struct replica_manager *rm, const struct rm_place *places, uint32_t count);
+    /* True: that replica may be taken out now, because this one has all that it has acknowledged,
+     * and it accepts no more. Repeat it every second until then. May be NULL. */
+    bool (*drain)(struct replica_manager *rm, const struct rm_removal *removal);
     /* The volume's contract has changed. It takes the keys that need no reopening
      * (core/contract/effects.h), and ignores the others. May be NULL. */
     void (*follow)(struct replica_manager *rm, const struct contract *contract);
@@ -240,6 +250,11 @@ static inline void rm_assigned(struct replica_manager *rm, const struct rm_place
                                uint32_t count)
 {
     rm->ops->assigned(rm, places, count);
+}
+
+static inline bool rm_drain(struct replica_manager *rm, const struct rm_removal *removal)
+{
+    return !rm->ops->drain || rm->ops->drain(rm, removal);
 }
 
 static inline void rm_follow(struct replica_manager *rm, const struct contract *contract)

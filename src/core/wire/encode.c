@@ -107,6 +107,7 @@ static void pack_common(const struct wire_head *message, struct packing *p)
     head->contents = message->contents;
     head->pause_ns = message->pause_ns;
     head->pull = message->pull;
+    head->lost_offset = message->lost_offset;
     head->sample = message->sample;
     head->offers = message->offers;
     head->pulls_far = message->pulls_far;

@@ -35,7 +35,8 @@ LAYOUT(raw, SAME(payload));
 LAYOUT(chunk, SAME(session), SAME(serial), SAME(body), SAME(payload));
 LAYOUT(loan, CLIENT, SAME(serial), SAME(body));
 LAYOUT(moved, CLIENT, SAME(serial), AS(moved.view, view));
-LAYOUT(open, CLIENT, SAME(serial), AS(open.writes_back, behind.able), AS(open.position, position));
+LAYOUT(open, CLIENT, SAME(serial), AS(open.writes_back, behind.able), AS(open.position, position),
+       AS(open.lost_offset, lost_offset));
 LAYOUT(renew, CLIENT, AS(renew.sent_ns, serial), AS(renew.caches, caches),
        AS(renew.epoch, lease.epoch), AS(renew.behind, behind), AS(renew.numbers_end, numbers.to),
        AS(renew.resume, resume), AS(renew.position, position), AS(renew.pause_ns, pause_ns),

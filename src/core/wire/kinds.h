@@ -177,6 +177,8 @@ struct message_resume {
     uint64_t precondition;   /* REQUEST: core/fs/precondition.h */
     enum replay_rule replay; /* REQUEST */
     struct bytes taken;      /* RENEWED: single locks that it has lost (core/lock/taken.h) */
+    bool inquires;           /* RENEW: it only asks for `next` (client/journal/reboot.c) */
+    uint64_t next; /* RENEWED: its first change that has not been made; 0: that is unknown */
 };
 
 /* A position in the volume's history (core/base/timeline.h). A question has that of its client, and
@@ -209,6 +211,7 @@ struct message_moved {
 struct message_open {
     bool writes_back;
     struct message_seen position;
+    uint64_t lost_offset; /* PS5 of replica/clients/positions.h; or 0 */
 };
 
 struct message_renew {

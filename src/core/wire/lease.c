@@ -258,7 +258,8 @@ void wire_unpack_behind(const Pactfs__Wire__Behind *behind, struct wire_head *ou
 Pactfs__Wire__Resume *wire_pack_resume(const struct message_resume *resume, struct arena *arena)
 {
     if (!resume->incarnation && !resume->generation && !resume->locks_lost && !resume->taken.len &&
-        !resume->precondition && resume->replay == REPLAY_NONE)
+        !resume->precondition && !resume->inquires && !resume->next &&
+        resume->replay == REPLAY_NONE)
         return NULL;
     Pactfs__Wire__Resume *out = arena_alloc(arena, sizeof *out);
     pactfs__wire__resume__init(out);
@@ -267,6 +268,8 @@ Pactfs__Wire__Resume *wire_pack_resume(const struct message_resume *resume, stru
     out->locks_lost = resume->locks_lost;
     out->precondition = resume->precondition;
     out->replay = resume->replay;
+    out->inquires = resume->inquires;
+    out->next = resume->next;
     out->taken = wire_binary(resume->taken);
     return out;
 }
@@ -280,6 +283,8 @@ bool wire_unpack_resume(const Pactfs__Wire__Resume *resume, struct message_resum
     out->locks_lost = resume->locks_lost;
     out->precondition = resume->precondition;
     out->replay = (enum replay_rule)resume->replay;
+    out->inquires = resume->inquires != 0;
+    out->next = resume->next;
     out->taken = wire_bytes(resume->taken);
     return resume->replay <= REPLAY_NEVER && taken_sound(out->taken);
 }

@@ -67,7 +67,7 @@ struct wire_head {
     struct bytes references, near_trees;
     uint64_t near_trees_hash;
     struct message_seen position;
-    uint64_t pause_ns, pull;
+    uint64_t pause_ns, pull, lost_offset;
     bool sample, offers, pulls_far;
 };
 

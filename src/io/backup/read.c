@@ -39,7 +39,7 @@ struct archive {
     struct backup_record last;
     struct backup_begin begin;
     char name[BACKUP_NAME_MAX + 1];
-    uint8_t *settings;        /* of `begin` */
+    uint8_t *settings;        /* of `begin`, and behind them its `seen` */
     uint64_t *offsets, *inos; /* the index: offsets[frame_count] is that of AGAIN */
     uint32_t frame_count, offset_room, ino_room;
     bool *damaged; /* for each frame; NULL: none is known to be */
@@ -226,9 +226,10 @@ static enum err read_begin(struct archive *a)
     a->begin = record.begin;
     memcpy(a->name, record.begin.name.data, record.begin.name.len);
     a->begin.name.data = (const uint8_t *)a->name;
-    a->begin.settings.data = a->settings = zalloc(record.begin.settings.len + 1);
-    if (record.begin.settings.len)
-        memcpy(a->settings, record.begin.settings.data, record.begin.settings.len);
+    uint8_t *at = a->settings = zalloc(record.begin.settings.len + 1 + record.begin.seen.len);
+    a->begin.settings = bytes_copy(&at, record.begin.settings);
+    at++; /* the settings end with a NUL */
+    a->begin.seen = bytes_copy(&at, record.begin.seen);
     return OK;
 }
 

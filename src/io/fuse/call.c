@@ -194,15 +194,21 @@ static void leave_fence(struct call *call, bool passes)
     call_reply(call);
 }
 
-/* A page that the kernel writes back may hold any program's stores. */
-static bool waits_at_fence(struct call *call)
+/* True: the call waits, or has failed. */
+static bool stops_at_fence(struct call *call)
 {
     if (call->request.op.code == FS_LOCK) {
         job_fence_identify(call);
         return false;
     }
-    return !fs_only_reads(&call->request.op) && !call->kernel.writes_page &&
-           job_fence_delays(call, leave_fence);
+    if (fs_only_reads(&call->request.op))
+        return false;
+    if (job_fence_delays(call, leave_fence))
+        return true;
+    if (!lock_fence_bars(call))
+        return false;
+    leave_fence(call, false);
+    return true;
 }
 
 void call_run(struct call *call, void (*reply)(struct call *call))
@@ -212,7 +218,7 @@ void call_run(struct call *call, void (*reply)(struct call *call))
         call_reply(call);
         return;
     }
-    if (stale_delays(call) || waits_at_fence(call))
+    if (stale_delays(call) || stops_at_fence(call))
         return;
     caller_complete(call);
     restricted_name_caller(call);

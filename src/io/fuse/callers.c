@@ -65,6 +65,28 @@ enum caller_fate caller_fate(uint32_t who)
     return killed ? CALLER_KILLED : CALLER_LIVES;
 }
 
+bool caller_runs(uint32_t who, const char *program)
+{
+    char *name = read_thread(who, "comm");
+    const size_t length = strlen(program);
+    const bool runs = name && strncmp(name, program, length) == 0 && name[length] == '\n';
+    free(name);
+    return runs;
+}
+
+bool caller_kin(uint32_t who, struct caller_kin *out)
+{
+    char *status = read_thread(who, "status");
+    const char *process = status ? strstr(status, "\nTgid:") : NULL;
+    const char *parent = status ? strstr(status, "\nPPid:") : NULL;
+    const bool found = process && parent;
+    if (found)
+        *out = (struct caller_kin){(uint32_t)strtoul(process + strlen("\nTgid:"), NULL, 10),
+                                   (uint32_t)strtoul(parent + strlen("\nPPid:"), NULL, 10)};
+    free(status);
+    return found;
+}
+
 static uint64_t signal_set(const char *status, const char *label)
 {
     const char *at = status ? strstr(status, label) : NULL;

@@ -57,4 +57,13 @@ void caller_complete(struct call *call);
 /* Adds to the answer to FUSE_INIT: allows ID mappings if no caller is expected to be hidden. */
 void callers_init(struct mount *mount, const struct fuse_init_in *in, struct fuse_init_out *out);
 
+/* By the name of its program. False also if it is hidden. */
+bool caller_runs(uint32_t who, const char *program);
+
+struct caller_kin {
+    uint32_t process, parent; /* parent 0: it has none */
+};
+/* Of a thread or a process. False: it is hidden, or gone. */
+bool caller_kin(uint32_t who, struct caller_kin *out);
+
 #endif

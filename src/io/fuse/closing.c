@@ -41,6 +41,8 @@ void closing_begun(struct mount *mount, struct fuse_file_info *fi, uint64_t ino,
     if (!opened)
         opened = opened_add(mount, fi->fh, ino);
     opened->pid = who;
+    if ((fi->flags & O_ACCMODE) == O_RDWR) /* it may be mapped for writing */
+        opened->lease = job_fence_lease_of(mount, who);
     mount->session_looked[who & (LOSERS - 1)].opened = fi->fh;
     if (mount->options.machine)
         fi->noflush = 0;

@@ -12,16 +12,31 @@
 
 enum passage { PASSAGE_OPEN, PASSAGE_UNDECIDED, PASSAGE_CLOSED };
 
+struct job_lease_name job_fence_lease_of(struct mount *mount, uint32_t who)
+{
+    struct job_fence_caller *recent = &mount->job_fence.recent[who % RECENT_CALLERS];
+    if (!who)
+        return (struct job_lease_name){0};
+    if (recent->who != who || mount->now_ns >= recent->until_ns)
+        *recent = (struct job_fence_caller){who, mount->now_ns + RECENT_NS, job_lease_find(who)};
+    return recent->lease;
+}
+
+/* JF4. With session semantics a page reaches the volume only when its file is published. */
+static struct job_lease_name lease_of_call(const struct call *call)
+{
+    struct mount *mount = call->mount;
+    if (!call->kernel.writes_page)
+        return job_fence_lease_of(mount, call->who);
+    const struct opened *opened = mount->options.editions ? NULL : opened_find(mount, call->file);
+    return opened ? opened->lease : (struct job_lease_name){0};
+}
+
 void job_fence_identify(struct call *call)
 {
-    struct job_fence_caller *recent = &call->mount->job_fence.recent[call->who % RECENT_CALLERS];
-    if (!call->who)
-        return;
-    if (recent->who != call->who || call->since_ns >= recent->until_ns)
-        *recent = (struct job_fence_caller){call->who, call->since_ns + RECENT_NS,
-                                            job_lease_find(call->who)};
-    if (recent->lease.pid_namespace) /* a killed caller is gone, but its call keeps the lease */
-        call->job_fence.lease = recent->lease;
+    const struct job_lease_name lease = lease_of_call(call);
+    if (lease.pid_namespace) /* a killed caller is gone, but its call keeps the lease */
+        call->job_fence.lease = lease;
     call->request.by_job = call->job_fence.lease.pid_namespace != 0;
 }
 

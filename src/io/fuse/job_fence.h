@@ -6,6 +6,7 @@
  *   JF1  A job's change reaches the client only while its lease (io/os/job_lease.h) is valid.
  *   JF2  It waits while the lease can be renewed, so an outage gives the job no error.
  *   JF3  A change that the client has withdrawn after an outage passes the fence again.
+ *   JF4  A page of a mapping is a change of the job that opened the file.
  */
 #ifndef PACTFS_IO_FUSE_JOB_FENCE_H
 #define PACTFS_IO_FUSE_JOB_FENCE_H
@@ -14,6 +15,9 @@
 
 #include "io/fuse/callers.h"
 #include "io/os/job_lease.h"
+
+struct call;
+struct mount;
 
 typedef void job_fence_verdict(struct call *call, bool passes);
 
@@ -33,6 +37,8 @@ struct job_fence {
     } recent[RECENT_CALLERS];
 };
 
+/* Of the job that a thread belongs to; zeros if there is none. */
+struct job_lease_name job_fence_lease_of(struct mount *mount, uint32_t who);
 /* Sets request.by_job. */
 void job_fence_identify(struct call *call);
 /* The same, for a change. True: decided(call) runs once, later. False: it may go on. */

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "io/fuse/lock_fence.h"
 #include "io/fuse/shm.h"
 
 struct mount;
@@ -34,6 +35,8 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 /* Whoever writes through this open file has lost a lock on it: not before it knows. */
 bool lock_refuses(struct mount *mount, uint64_t ino, const struct fuse_file_info *fi);
+/* Those that hold locks, or believe so. The result is the caller's, by free. */
+struct locker *lock_list_lockers(struct mount *mount, uint32_t *count);
 /* Does a file that is opened now, with these flags, need a FLUSH for each close(2)? */
 bool lock_needs_flush(const struct mount *mount, int flags);
 /* Has a program of this machine locked the inode, and not closed it since? */

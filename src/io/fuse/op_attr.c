@@ -218,8 +218,32 @@ static void reply_limited(struct call *call)
 
 /* In a directory with a limit df(1) shows that. Of the whole nobody is asked: df without a word
  * must not wait for a cell that is out of reach. */
+static void reply_synced(struct call *call)
+{
+    if (reply_failed(call))
+        return;
+    reply_space(call->mount, call->req, NULL);
+    call_end(call);
+}
+
+/* Linux ends a FUSE mount without asking it. But umount(8) calls statfs(2) first, unless it is
+ * going to run our helper, so that is the last moment to make it wait for the changes. */
+static bool syncs_for_umount(fuse_req_t req, fuse_ino_t ino)
+{
+    const struct mount *mount = fuse_req_userdata(req);
+    if (!mount->options.shared || mount->options.read_only ||
+        !caller_runs((uint32_t)fuse_req_ctx(req)->pid, "umount"))
+        return false;
+    struct call *call = call_new(req, FS_GETATTR, ino);
+    call->request.target = (struct sync_target){.peeks = true};
+    call_sync(call, reply_synced);
+    return true;
+}
+
 void op_statfs(fuse_req_t req, fuse_ino_t ino)
 {
+    if (syncs_for_umount(req, ino))
+        return;
     if (place_inode(ino) == FS_ROOT_INO) {
         reply_space(fuse_req_userdata(req), req, NULL);
         return;

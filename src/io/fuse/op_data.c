@@ -93,6 +93,7 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size, off
     op->value = (struct bytes){(const uint8_t *)data, size};
     op->length = size;
     call->kernel.writes_page = fi->writepage;
+    call->file = fi->fh;
     if (pool_in_use(mount->pool) < BUFFERS_LENT)
         op->owner = &call->buffer->shared;
     if (mount->options.shared)

@@ -22,6 +22,7 @@
 #include <sys/file.h>
 
 #include "core/base/assert.h"
+#include "core/base/grow.h"
 #include "io/fuse/closing.h"
 #include "io/fuse/databases.h"
 #include "io/fuse/fetching.h"
@@ -34,10 +35,12 @@ struct lock_user {
     RB_ENTRY(lock_user) link;
     uint64_t ino, owner;
     bool whole;
-    uint64_t file;    /* through which it locked last */
-    uint64_t version; /* the inode that has its locks */
-    bool holds;       /* it may have some */
-    uint32_t record;  /* in the ledger, or 0 */
+    uint64_t file;     /* through which it locked last */
+    uint64_t version;  /* the inode that has its locks */
+    bool holds;        /* it may have some */
+    uint32_t record;   /* in the ledger, or 0 */
+    uint32_t pid, uid; /* that locked last; pid 0: unknown */
+    bool by_job;
 };
 
 static int user_order(const struct lock_user *a, const struct lock_user *b)
@@ -171,6 +174,25 @@ bool lock_refuses(struct mount *mount, uint64_t ino, const struct fuse_file_info
     return false;
 }
 
+struct locker *lock_list_lockers(struct mount *mount, uint32_t *count)
+{
+    struct locker *all = NULL;
+    struct lock_user *user;
+    uint32_t room = 0;
+    *count = 0;
+    RB_FOREACH(user, lock_users, &mount->locks.users)
+    {
+        const struct lock lock = {.ino = user->version, .owner = user->owner, .whole = user->whole};
+        const bool is_lost = agent_lock_lost(mount->agent, &lock);
+        if (!user->holds && !is_lost)
+            continue;
+        all = grow(all, *count, &room, sizeof *all);
+        all[(*count)++] =
+            (struct locker){user->ino, user->pid, user->uid, user->whole, user->by_job, is_lost};
+    }
+    return all;
+}
+
 bool lock_is_used(struct mount *mount, uint64_t ino)
 {
     return user_of(mount, ino) != NULL;
@@ -224,7 +246,12 @@ static void acquire(struct call *call)
     struct fs_op *op = &call->request.op;
     if (call->interrupted) /* while its version was looked for */
         op->flags &= ~(uint32_t)FS_LOCK_WAIT;
-    run_on(call, user_note(call->mount, &op->lock, call->file)->version, reply_lock);
+    struct lock_user *user = user_note(call->mount, &op->lock, call->file);
+    job_fence_identify(call);
+    user->pid = op->lock.pid;
+    user->uid = call->kernel.uid;
+    user->by_job = call->request.by_job;
+    run_on(call, user->version, reply_lock);
 }
 
 static void run_lock(struct call *call)

@@ -40,7 +40,7 @@ struct opened {
     struct open_version version; /* that it has used last */
     uint32_t pid;                /* the thread that opened it */
     uint32_t writer;             /* session.c: the thread that last wrote; 0 after its close */
-    struct job_lease_name lease; /* session.c: of the job that opened it, if any */
+    struct job_lease_name lease; /* of the job that opened it, if any */
     bool writes;                 /* it is open for writing */
     bool written;                /* since the last version was made: closing.c */
     /* own_version.c */

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT
  *
- * shm.c: locks on files whose name ends in "-shm".
+ * shm.c: locks on files whose name ends in "-shm", and on the lock files of LMDB.
  *
  * SQLite keeps the index of its write-ahead log in such a file and maps it shared. Mappings of two
  * machines are not coherent, so each would overwrite the other's commits. SQLite holds a lock on
- * the file for as long as it uses the mapping; a second machine is kept out through that.
+ * the file for as long as it uses the mapping; a second machine is kept out through that. LMDB
+ * does the same with its table of readers. Linux does not tell a FUSE file system of a mapping.
  *
  * Definitions
  *   guard   an exclusive lock of the mount on GUARD_BYTE, which no program can name
@@ -27,6 +28,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "core/base/same_bytes.h"
 #include "core/client/refs.h"
 #include "core/fs/db_files.h"
 #include "core/lock/table.h"
@@ -69,9 +71,17 @@ uint64_t shm_database(uint64_t dir, struct bytes name)
     return checksum64(name.data, name.len, dir) | 1;
 }
 
+static bool is_of_lmdb(struct bytes name)
+{
+    const struct bytes suffix = bytes_from(".mdb-lock");
+    return same_bytes(name, bytes_from("lock.mdb")) ||
+           (name.len > suffix.len &&
+            same_bytes((struct bytes){name.data + name.len - suffix.len, suffix.len}, suffix));
+}
+
 void shm_named(struct mount *mount, const struct fs_attr *attr, uint64_t dir, struct bytes name)
 {
-    bool shm = db_file_of(name) == DB_SHM, wal = db_file_of(name) == DB_WAL;
+    bool shm = db_file_of(name) == DB_SHM || is_of_lmdb(name), wal = db_file_of(name) == DB_WAL;
     struct ref_note *note = shm || wal ? agent_note(mount->agent, attr->ino) : NULL;
     if (!note || S_ISDIR(attr->mode))
         return;

@@ -66,6 +66,13 @@ static bool is_held_up(struct plane *plane, const struct cell_volume *volume, ui
     return blocked.overdue.yes;
 }
 
+static bool drain(struct plane *plane, const struct cell_volume *volume,
+                  const struct rm_removal *removal)
+{
+    (void)plane;
+    return rm_drain(host_manager(volume), removal);
+}
+
 struct handing {
     struct plane *plane;
     uint8_t uuid[16];
@@ -159,6 +166,7 @@ void plane_host_open(struct cell *cell)
                                          .status = status,
                                          .live_bytes = live_bytes,
                                          .is_held_up = is_held_up,
+                                         .drain = drain,
                                          .hand_over = hand_over,
                                          .chunks_left = cell_chunks_left,
                                          .count_chunks = drain_ask_primary,

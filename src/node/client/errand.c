@@ -14,6 +14,7 @@
 
 #include "core/base/assert.h"
 #include "core/contract/grace.h"
+#include "core/replica/barrier.h"
 #include "io/json.h"
 #include "io/uv/env_uv.h"
 #include "node/cell/machines/renewal.h"
@@ -52,10 +53,15 @@ static bool is_reachable(const struct connection *connection)
     return remote && remote_unheard(remote) < 3 * connection->contract.failover_ns;
 }
 
-static uint64_t patience_ns(const struct connection *connection)
+static uint64_t patience_ns(const struct errand *errand)
 {
-    const uint64_t grace = is_reachable(connection) ? contract_grace_ns(&connection->contract) : 0;
-    return ERRAND_PATIENCE_MS * UINT64_C(1000000) + grace;
+    const struct contract *contract = &errand->connection.contract;
+    const uint64_t barrier = barrier_precedes(&errand->request.op) && contract_is_lazy(contract)
+                                 ? BARRIER_MOST_FAILOVERS * contract->failover_ns
+                                 : 0;
+    const uint64_t more =
+        is_reachable(&errand->connection) ? contract_grace_ns(contract) + barrier : 0;
+    return ERRAND_PATIENCE_MS * UINT64_C(1000000) + more;
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -66,7 +72,7 @@ static void on_tick(uv_timer_t *timer)
     location_tick(connection, now);
     if (connection->stack.remote && errand->ready)
         connection_tick(connection, now);
-    if (errand->asked_ns && waited_ns(errand) > patience_ns(connection)) {
+    if (errand->asked_ns && waited_ns(errand) > patience_ns(errand)) {
         errand->gave_up = true;
         connection_give_up(connection);
     }

@@ -76,7 +76,8 @@ void mounting_forked(struct mounting *mounting)
 {
     struct ledger *ledger = mounting->restarts.keeping.ledger;
     journal_error("the volume has lost changes that this mount had seen, as in a forced promotion, "
-                  "a rescue or a restore of its nodes. Files that were open give errors until they "
+                  "a rescue, a restore of its nodes or the outage of a site. Files that were open "
+                  "give errors until they "
                   "are opened again. Unsent changes are not applied; see: pactfs unsent list");
     mounting->attributes.failures++;
     if (restarts_pending(mounting))
@@ -114,9 +115,10 @@ static void locks_lost(void *ctx, uint32_t count)
 static void forgot(void *ctx)
 {
     (void)ctx;
-    journal_error("no reachable replica has everything that programs here had seen: they continue "
-                  "with older data until that replica returns. Calls still wait for the changes of "
-                  "awaited causality tokens");
+    journal_error(
+        "no reachable replica has everything that programs here had seen: the mount "
+        "shows older data until that replica returns. Calls still wait for the changes of "
+        "awaited causality tokens");
 }
 
 static void failed(void *ctx, enum err err)

@@ -167,6 +167,7 @@ struct cluster {
     struct guests *guests;                   /* likewise */
     struct cluster_connections *connections; /* likewise */
     struct observer *observer;               /* see sim/observer/observer.h, likewise */
+    struct barrier_probe *barrier;           /* likewise */
 };
 
 static inline struct cluster *cluster_of(struct system *system)

@@ -15,9 +15,9 @@ enum successor { SUCCESSOR_OTHER_MACHINE, SUCCESSOR_REBOOT, SUCCESSOR_REMOUNT, S
 
 const char *absence_refuses(const struct scenario *scenario)
 {
-    static const char *const obstacles[] = {"look-back-ms", "limits-ms",  "appenders",
-                                            "sharing",      "no-journal", "watchers-ms",
-                                            "lock-files-ms"};
+    static const char *const obstacles[] = {"look-back-ms",  "limits-ms",  "appenders",
+                                            "sharing",       "no-journal", "watchers-ms",
+                                            "lock-files-ms", "barriers-ms"};
     const struct contract contract = cluster_contract(scenario, scenario->nodes);
     const bool kills =
         scenario_fault_kinds(scenario) & (FAULT_BIT(CLIENT_KILL) | FAULT_BIT(CLIENT_DEATH));
@@ -29,8 +29,8 @@ const char *absence_refuses(const struct scenario *scenario)
                ? NULL
                : "client-kill and client-death need share = unix and offline = no, a "
                  "workload without transactions and locks, and none of the options "
-                 "look-back-ms, limits-ms, appenders, sharing, no-journal, watchers-ms and "
-                 "lock-files-ms";
+                 "look-back-ms, limits-ms, appenders, sharing, no-journal, watchers-ms, "
+                 "lock-files-ms and barriers-ms";
 }
 
 /* --- how long it is away --- */

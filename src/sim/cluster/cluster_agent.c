@@ -90,7 +90,8 @@ static void on_forked(void *ctx)
     struct cluster_agent *agent = ctx;
     const struct cluster *cluster = agent->cluster;
     run_say(cluster_run(cluster), "agent", "%u has seen a lost history", agent->number);
-    if (!cluster->was_forced && !cluster->rescues && !accidents_explain_fork(cluster))
+    if (!cluster->was_forced && !cluster->rescues && !accidents_explain_fork(cluster) &&
+        !contract_is_lazy(&cluster->contract))
         run_broken(cluster_run(cluster), "error", "agent %u finds a fork", agent->number);
     agent->forks++;
     programs_lose(agent);

@@ -23,6 +23,8 @@ struct cluster_places {
     uint64_t least_ns;      /* 0: they stay */
     uint32_t without;       /* a node's number: it shall have no replica; 0: all have one */
     bool unassigned;        /* the volume's record says so, too */
+    uint32_t leaver;        /* multi-site: it is being drained; or 0 */
+    uint64_t revision;
 };
 
 struct cluster_resize {

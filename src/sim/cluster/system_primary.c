@@ -19,6 +19,7 @@
  *          mean-latency-ms on the average they do not; 0: no bound
  *          turns-ms        one node after another is away for so long or twice that; 0: none is
  *          places-ms       one node after another loses its replica, so seldom; 0: none
+ *          barriers-ms     a snapshot follows another machine's write, so seldom; 0: never
  *          resize-ms       the volume shrinks to one replica and grows again, in such steps
  *          recache         1: each process of a mount has another `cache` or `access`
  *          guarded         1: it keeps that replica until its guard lets it go
@@ -87,6 +88,7 @@
 #include "core/cell/advice.h"
 #include "core/contract/traits.h"
 #include "sim/cluster/cluster.h"
+#include "sim/cluster/cluster_barrier.h"
 #include "sim/cluster/cluster_bulk.h"
 #include "sim/cluster/cluster_connections.h"
 #include "sim/cluster/cluster_contract.h"
@@ -132,7 +134,7 @@ static const char *const option_keys[] = {
     "guarded",         "rescues",        "guests",        "savers-ms",       "size-bytes",
     "watchers-ms",     "feed-events",    "lock-files-ms", "unseen-view",     "obstacles",
     "deleted",         "savers-open-ms", "bulk-files",    "resize-ms",       "recache",
-    "resets",          "skew-ms",
+    "resets",          "skew-ms",        "barriers-ms",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -198,6 +200,8 @@ static const char *refuses(const struct scenario *s)
     if (option(s, "lock-files-ms", 0) && (!has_one_order(s) || s->workload == WORKLOAD_TREE))
         return "lock files need a volume that only one side of a partition changes, and another "
                "workload than tree";
+    if (option(s, "barriers-ms", 0) && s->workload == WORKLOAD_TREE)
+        return "barriers-ms needs another workload than tree";
     if (option(s, "resize-ms", 0) && (!may_be_single(s) || option(s, "places-ms", 0)))
         return "resize-ms needs primary-backup, and no places-ms";
     if (s->acts > 1 && s->workload == WORKLOAD_TREE)
@@ -409,6 +413,8 @@ static bool begin(struct cluster *cluster)
     if (good)
         cluster->lock_files = lock_files_new(cluster);
     if (good)
+        cluster->barrier = barrier_probe_new(cluster);
+    if (good)
         cluster->observer = observer_new(cluster);
     return good;
 }
@@ -437,6 +443,7 @@ static void cluster_free(struct system *system)
     rescues_end(cluster);
     savers_free(cluster->savers);
     observers_stop(cluster->observers);
+    barrier_probe_stop(cluster->barrier);
     cluster_chunks_end(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++)
         node_free(&cluster->nodes[i]);
@@ -447,6 +454,7 @@ static void cluster_free(struct system *system)
         deed_free(&cluster->clients[i].deed);
     lock_files_free(cluster->lock_files);
     observers_free(cluster->observers);
+    barrier_probe_free(cluster->barrier);
     homes_end(&cluster->homes);
     text_free(&cluster->mounts.scopes);
     hash_free(&cluster->mounts.receipts);

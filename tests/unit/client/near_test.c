@@ -225,8 +225,10 @@ static void what_nobody_has_is_forgotten_in_time(void **state)
     assert_int_equal(one.done + all->lost, 0);
     sim_advance(all->sim, 4 * SECOND);
     assert_int_equal(one.done, 1);
+    assert_int_equal(one.request.err, ERR_FORKED);
     assert_int_equal(all->lost, 1);
     ask_end(&one);
+    change(all, 2);
     managers_free(all);
 }
 

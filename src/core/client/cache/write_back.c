@@ -456,6 +456,7 @@ bool write_back_answer(struct remote *remote, struct request *request)
             join(remote, last, request);
         else
             ask_for(remote, request, &op, &check);
+        unlocks_note_change(remote, request);
         logged_pages_answered(remote, request);
         request->keep_ns = leases_keep_ns(remote, now);
     }
@@ -580,6 +581,8 @@ static void owed_done(struct request *request)
     struct owed *owed = (struct owed *)(void *)request;
     struct remote *remote = owed->remote;
     struct write_back *back = &remote->write_back;
+    const uint64_t sequence = owed->sequence;
+    const enum err err = request->err;
     INVARIANT(back->count > 0 && back->bytes >= owed->size);
     back->count--;
     back->bytes -= owed->size;
@@ -603,6 +606,7 @@ static void owed_done(struct request *request)
     leases_followed(remote);
     if (remote->journal.last_locked)
         delegations_followed(remote);
+    unlocks_followed(remote, sequence, err);
 }
 
 enum err write_back_error(struct remote *remote, const struct request *sync)

@@ -161,11 +161,16 @@ bool fencing_refuses(struct remote *remote, const struct request *request)
            fencing_bars(remote, request->program);
 }
 
-enum err fencing_of_library(const struct remote *remote, const struct fs_op *op)
+enum err fencing_of_library(const struct remote *remote, const struct fs_op *op,
+                            bool in_transaction)
 {
     struct write_errors *errors = remote->write_back.errors;
     INVARIANT(!remote->journal.file);
-    if (!errors || fs_only_reads(op))
+    if (fs_only_reads(op) || op->code == FS_BEGIN || op->code == FS_ROLLBACK)
+        return OK;
+    if (remote->position.has_forked)
+        return ERR_FORKED;
+    if (!errors || in_transaction)
         return OK;
     return write_errors_report(errors, &(struct sync_target){.peeks = true});
 }

@@ -15,7 +15,8 @@
  *   FG5  Only a job's lock protects a job's call. Its worker's locks merely detect failures.
  *   FG6  A program that has lost only writes, for lack of space, is also free again when a sync or
  *        write of each of those files has reported that. So it can clean up, as on a local disk.
- *   FG7  A client without a journal is one program. It is fenced until a sync has told it.
+ *   FG7  A client without a journal is one program. It is fenced until a sync has told it. After a
+ *        fork it is fenced for good, because it may remember what the volume has lost.
  */
 #ifndef PACTFS_CLIENT_JOURNAL_FENCING_H
 #define PACTFS_CLIENT_JOURNAL_FENCING_H
@@ -57,7 +58,8 @@ bool fencing_refuses(struct remote *remote, const struct request *request);
 /* Gives the change of a fenced program its error: NOSPC or DQUOT if that was the cause, else IO. */
 void fencing_fail(struct remote *remote, struct request *request);
 /* FG7: the error with which this operation is to be refused, or OK. */
-enum err fencing_of_library(const struct remote *remote, const struct fs_op *op);
+enum err fencing_of_library(const struct remote *remote, const struct fs_op *op,
+                            bool in_transaction);
 /* Have all refused changes been recovered or discarded? Needs a journal. */
 bool fencing_is_settled(const struct remote *remote);
 void fencing_tick(struct remote *remote, uint64_t now);

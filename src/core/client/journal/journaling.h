@@ -5,6 +5,7 @@
  *   recording.c   what is written, and when
  *   held_locks.c  likewise of locks
  *   restart.c     the next process goes on from there
+ *   reboot.c      likewise after a power failure
  *   hoarded.c     likewise while it is disconnected
  *   replay.c      the primary has suspended the session, or refused an answered change
  *   fencing.c     the programs that have lost changes by that
@@ -67,6 +68,7 @@ struct journaling {
     /* restart.c */
     enum restart_phase phase;
     uint64_t asking_until;
+    uint64_t inquired_ns; /* reboot.c: when the primary first said that the session is heard */
     uint64_t last_restored;
     uint64_t predecessor; /* the session that the journal named at the start; or 0 */
     uint32_t reserved;    /* slots */
@@ -109,6 +111,7 @@ bool held_locks_load(struct remote *remote);                          /* false: 
 
 void restart_open(struct remote *remote); /* before there are slots; may ask for more */
 void restart_begin(struct remote *remote);
+void restart_load_entries(struct remote *remote); /* for reboot.c */
 /* Serials and lock numbers of this process lie above. */
 uint64_t restart_floor(const struct remote *remote);
 /* Did a program of this mount make the change? Those of an adopted session are gone. */
@@ -119,6 +122,16 @@ enum repetition restart_match(struct remote *remote, struct request *request);
 void restart_renewed(struct remote *remote);
 void restart_session_lost(struct remote *remote);
 void restart_go_on(struct remote *remote); /* after a message, or some time */
+
+/* --- reboot.c --- */
+
+void reboot_open(struct remote *remote); /* right after the journal was opened */
+/* The primary has yet to say which changes of the last boot it lacks. */
+bool reboot_is_pending(const struct remote *remote);
+void reboot_describe(const struct remote *remote, struct message_renew *renew);
+/* True: the message answers an inquiry, and renews nothing. */
+bool reboot_takes_answer(struct remote *remote, const struct message *renewed);
+void reboot_give_up(struct remote *remote); /* the session is gone: they are saved */
 
 /* --- replay.c --- */
 

@@ -3,6 +3,7 @@ core_sources += files(
   'fencing.c',
   'held_locks.c',
   'hoarded.c',
+  'reboot.c',
   'recording.c',
   'replay.c',
   'restart.c',

@@ -65,7 +65,8 @@ void restart_open(struct remote *remote)
     if (!remote->options.journal)
         return;
     journal->predecessor = predecessor_in(remote->options.journal);
-    journal->file = unsent_open(remote->options.journal, remote->options.volume);
+    journal->file = unsent_open_undecided(remote->options.journal, remote->options.volume);
+    reboot_open(remote);
     const struct bytes note = unsent_note(journal->file, NOTE_SESSION);
     if (note.len >= sizeof journal->saved)
         memcpy(&journal->saved, note.data, sizeof journal->saved);
@@ -182,7 +183,7 @@ static void send_again(struct remote *remote, struct unsent_entry *entry)
     write_back_restore(remote, entry, &op);
 }
 
-static void load_entries(struct remote *remote)
+void restart_load_entries(struct remote *remote)
 {
     struct unsent *file = remote->journal.file;
     struct unsent_entry *all[UNSENT_ENTRIES], *later = NULL;
@@ -226,7 +227,8 @@ void restart_begin(struct remote *remote)
         return;
     const struct session_note note = journal->saved;
     const bool restarts = remote->options.journal->restarts;
-    const bool complete = held_locks_load(remote) && journal->file->trusted && !note.incomplete;
+    const bool complete = !reboot_is_pending(remote) && held_locks_load(remote) &&
+                          journal->file->trusted && !note.incomplete;
     journal->kernel_unknown = restarts;
     journal->resumed = restarts && complete && may_resume(remote, note.session);
     journal->adopted = note.session && (!journal->resumed || note.adopted);
@@ -244,7 +246,10 @@ void restart_begin(struct remote *remote)
         write_back_note_error(remote, NULL, 0, ERR_IO);
     journal->incomplete = !journal->resumed; /* until the other kernel's tokens are gone */
     recording_save(remote);                  /* JS1 */
-    load_entries(remote);
+    if (reboot_is_pending(remote))
+        forget_locks(remote);
+    else
+        restart_load_entries(remote);
     journal->incomplete = false;
     if (!note.session && journal->resumed)
         agent_locks_session_lost(remote);
@@ -331,6 +336,7 @@ void restart_session_lost(struct remote *remote)
 {
     struct journaling *journal = &remote->journal;
     INVARIANT(!remote->session);
+    reboot_give_up(remote);
     release_slots(remote, true);
     if (journal->adopted)
         forget_locks(remote);

@@ -273,8 +273,9 @@ uint32_t unsent_each(struct bytes region,
 /* UJ2. A crash from here on leaves a journal that is not trusted either. */
 static void distrust(struct unsent *journal)
 {
+    if (journal->trusted)
+        unsent_set_note(journal, NOTE_SESSION, NULL, 0);
     journal->trusted = false;
-    unsent_set_note(journal, NOTE_SESSION, NULL, 0);
 }
 
 static void load_entry(struct unsent *journal, uint32_t index)
@@ -303,27 +304,47 @@ static void salvage(struct unsent *journal, struct unsent_entry *entry)
     }
 }
 
-struct unsent *unsent_open(struct unsent_region *region, const uint8_t volume[16])
+void unsent_vouch(struct unsent *journal, const uint8_t volume[16])
 {
-    struct unsent *journal = zalloc(sizeof *journal);
-    INVARIANT(!region->size || (region->size >= UNSENT_LEAST && region->size <= UNSENT_MOST));
-    journal->region = region;
-    struct head head = head_of(unsent_data(journal, 0));
-    memcpy(journal->copies, head.copies, sizeof head.copies);
-    journal->trusted = head.format == FORMAT && head.boot == region->boot &&
-                       memcmp(head.volume, volume, sizeof head.volume) == 0 &&
-                       unsent_note(journal, NOTE_SESSION).len;
-    for (uint32_t i = 0; i < UNSENT_ENTRIES && region->size; i++)
-        load_entry(journal, i);
-    if (journal->trusted)
-        return journal;
+    struct head head = {.format = FORMAT, .boot = journal->region->boot};
+    memcpy(head.volume, volume, sizeof head.volume);
+    unsent_write(journal, 0, &head.format, sizeof head.format);
+    unsent_write(journal, 0, &head, offsetof(struct head, copies));
+    journal->is_undecided = false;
+}
+
+void unsent_salvage(struct unsent *journal, const uint8_t volume[16])
+{
     for (enum unsent_note note = NOTE_SESSION; note < UNSENT_NOTES; note++)
         unsent_set_note(journal, note, NULL, 0);
     for (uint32_t i = 0; i < UNSENT_ENTRIES && journal->entry_count; i++)
         salvage(journal, &journal->entries[i]);
-    head = (struct head){.format = FORMAT, .boot = region->boot};
-    memcpy(head.volume, volume, sizeof head.volume);
-    unsent_write(journal, 0, &head.format, sizeof head.format);
-    unsent_write(journal, 0, &head, offsetof(struct head, copies));
+    unsent_vouch(journal, volume);
+}
+
+struct unsent *unsent_open_undecided(struct unsent_region *region, const uint8_t volume[16])
+{
+    struct unsent *journal = zalloc(sizeof *journal);
+    INVARIANT(!region->size || (region->size >= UNSENT_LEAST && region->size <= UNSENT_MOST));
+    journal->region = region;
+    const struct head head = head_of(unsent_data(journal, 0));
+    memcpy(journal->copies, head.copies, sizeof head.copies);
+    const bool has_session = head.format == FORMAT &&
+                             memcmp(head.volume, volume, sizeof head.volume) == 0 &&
+                             unsent_note(journal, NOTE_SESSION).len;
+    journal->trusted = has_session && head.boot == region->boot;
+    journal->is_undecided = has_session && !journal->trusted;
+    for (uint32_t i = 0; i < UNSENT_ENTRIES && region->size; i++)
+        load_entry(journal, i);
+    if (!journal->trusted && !journal->is_undecided)
+        unsent_salvage(journal, volume);
+    return journal;
+}
+
+struct unsent *unsent_open(struct unsent_region *region, const uint8_t volume[16])
+{
+    struct unsent *journal = unsent_open_undecided(region, volume);
+    if (journal->is_undecided)
+        unsent_salvage(journal, volume);
     return journal;
 }

@@ -8,7 +8,8 @@
  *   UJ1  The process may die during any write. Each update takes effect by one last write of an
  *        aligned word, so the next process finds the state before it or after it.
  *   UJ2  After a reboot each page may be of another time. Such a journal is not trusted, nor is a
- *        damaged one: its intact changes count as FAILED, and nothing else is used.
+ *        damaged one: its intact changes count as FAILED, and nothing else is used. Only the
+ *        primary can vouch for some of them (reboot.c).
  *   UJ3  Changes are sent from the process's own memory, so a failing region damages none.
  *   UJ4  Extents do not overlap. The lowest gap is used first, which keeps few pages dirty.
  */
@@ -88,7 +89,8 @@ enum unsent_note {
 
 struct unsent {
     struct unsent_region *region;
-    bool trusted; /* UJ2: what it was opened with is exactly what the last process left */
+    bool trusted;      /* UJ2: what it was opened with is exactly what the last process left */
+    bool is_undecided; /* it is of another boot, and still has its notes and its OWED changes */
     uint32_t entry_count;
     uint64_t used[UNSENT_ENTRIES / 64];
     uint32_t copies[UNSENT_NOTES]; /* the current one of each */
@@ -101,6 +103,11 @@ struct unsent {
 
 /* Takes whatever the region holds. The result is the caller's, by free. */
 struct unsent *unsent_open(struct unsent_region *region, const uint8_t volume[16]);
+/* The same, but it may be `is_undecided`. That ends with one of the next two calls: UJ2 applies, or
+ * what it has by then counts as written in this boot. */
+struct unsent *unsent_open_undecided(struct unsent_region *region, const uint8_t volume[16]);
+void unsent_salvage(struct unsent *journal, const uint8_t volume[16]);
+void unsent_vouch(struct unsent *journal, const uint8_t volume[16]);
 /* Only reads: each change that is OWED or FAILED, and intact. Returns how many; `each` may be NULL.
  */
 uint32_t unsent_each(struct bytes region,

@@ -18,7 +18,8 @@
  *        locks, which another replica does not know. When it turns out to be behind, it is left
  *        alone for a while that doubles: programs wait each time that it is tried.
  *   NR4  A replica that is behind is asked again, and others are, in turn. When none has had what
- *        was seen here for options.forgets_ns, that is forgotten, and the owner is told. But not
+ *        was seen here for options.forgets_ns, that is forgotten, and the owner is told. Whatever
+ *        rests on it then fails (PO6 of session/position.h), and so does a barrier. But not
  *        while a replica is merging: it may have that, and answers when it is done. Locks stay
  *        at a replica that is merging, which renews them meanwhile.
  *   NR5  Where each replica keeps locks alone, they move with this client: it counts its moves, and
@@ -34,6 +35,7 @@
 
 #include "core/base/assert.h"
 #include "core/client/routing/locate.h"
+#include "core/replica/barrier.h"
 
 #define FULL_FAILOVERS 4u
 
@@ -167,19 +169,44 @@ static void put_off(struct remote *remote, struct slot *slot, uint32_t from)
     slot->due_ns = remote_now(remote) + (remote_quick(remote) << doublings);
 }
 
-/* NR4 */
-static void note_behind(struct remote *remote)
+/* NR4. False: all that was seen comes from earlier mounts, whose programs are gone. */
+static bool rests_on_sight(const struct remote *remote)
+{
+    bool rests = remote->replied_ns || remote->journal.resumed;
+    for (uint32_t i = 0; i < remote->slot_count && !rests; i++)
+        rests =
+            remote->slots[i].asked.request && barrier_precedes(&remote->slots[i].asked.request->op);
+    return rests;
+}
+
+/* NR4. The changes of awaited causality tokens are never forgotten. */
+static bool may_forget(const struct remote *remote, uint64_t now)
+{
+    const struct route *route = &remote->route;
+    const struct seen *awaited = route->causal_waits.awaited;
+    const uint64_t most = remote->options.forgets_ns;
+    return most && now - route->behind_ns >= most && now - route->merging_ns >= most &&
+           !(awaited && awaited->past.floor >= remote->sight->past.floor &&
+             past_covers(&awaited->past, &remote->sight->past));
+}
+
+/* NR4. True: the requests that were under way have ended. */
+static bool note_behind(struct remote *remote)
 {
     struct route *route = &remote->route;
-    uint64_t now = remote_now(remote), most = remote->options.forgets_ns;
+    const uint64_t now = remote_now(remote);
     if (!route->behind_ns)
         route->behind_ns = now;
-    if (!most || now - route->behind_ns < most || now - route->merging_ns < most)
-        return;
+    if (!may_forget(remote, now))
+        return false;
+    const bool forks = rests_on_sight(remote);
     route->behind_ns = 0;
     seen_init(remote->sight);
     if (remote->options.forgot)
         remote->options.forgot(remote->options.ctx);
+    if (forks)
+        position_fork(remote);
+    return forks;
 }
 
 /* NR3: once for all that it refuses at a time. */
@@ -202,7 +229,8 @@ static void refused(struct remote *remote, struct slot *slot, uint32_t from)
     slots_take_back(remote, slot);
     slot->due_ns = now + remote_quick(remote);
     remote_wake(remote, slot->due_ns);
-    note_behind(remote);
+    if (note_behind(remote))
+        return;
     note_late(remote, one, now);
     one->again_ns = now + remote->timing.retry;
     bool stays = now - route->merging_ns < remote->timing.retry && agent_locks_in_use(remote);

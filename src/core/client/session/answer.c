@@ -56,6 +56,8 @@ void answer_take(struct request *request, const struct message *message)
     request->seen = stamp_compare(message->reply.stamp, message->reply.seen) > 0
                         ? message->reply.stamp
                         : message->reply.seen;
+    if (message->err == ERR_TIMEOUT) /* core/replica/barrier.h */
+        request->result.value = copy(arena, message->reply.result.value);
     if (message->err != OK)
         return;
     request->result = message->reply.result;

@@ -356,8 +356,13 @@ bool agent_locks_execute(struct executor *executor, struct request *request)
     expire(remote);
     fencing_note_lock(remote, request);
     note_unlocking(remote, &request->op);
-    if (answered_here(remote, request))
-        return true;
+    const bool publishes = unlocks_must_wait(remote, request);
+    if (answered_here(remote, request)) {
+        if (!publishes || request->err != OK)
+            return true;
+        unlocks_wait(remote, request);
+        return false;
+    }
     if (request->op.code != FS_LOCK || (request->op.flags & FS_LOCK_TEST) || remote->given_up)
         return slots_execute(executor, request);
     request->op.lock.ino = request->op.ino;
@@ -479,7 +484,7 @@ void agent_locks_claim(struct remote *remote, uint32_t from, const struct messag
         delegation_recalled(remote, from, message);
         return;
     }
-    if (remote->journal.kernel_unknown || replay_is_pending(remote))
+    if (remote->journal.kernel_unknown || replay_is_pending(remote) || reboot_is_pending(remote))
         return; /* it comes again; W3 needs the calls of the last process */
     remote->locks.claimed = message->number;
     if (!MUTANT(delegation_survives_claim))
@@ -569,6 +574,7 @@ void agent_locks_tick(struct remote *remote, uint64_t now)
 {
     expire(remote);
     delegations_tick(remote, now);
+    unlocks_tick(remote, now);
     struct lock_ask *ask = TAILQ_FIRST(&remote->locks.asks);
     while (ask) {
         bool due = ask->state == ASK_QUEUED && now >= ask->due_ns;
@@ -590,6 +596,7 @@ void agent_locks_init(struct remote *remote)
 
 void agent_locks_give_up(struct remote *remote)
 {
+    unlocks_give_up(remote);
     struct lock_ask *ask = TAILQ_FIRST(&remote->locks.asks);
     while (ask) {
         bool ends = ask->state != ASK_SENT;
@@ -608,4 +615,5 @@ void agent_locks_free(struct remote *remote)
     }
     lock_table_free(remote->locks.table);
     free(remote->locks.lost);
+    free(remote->locks.unlocks.waiting);
 }

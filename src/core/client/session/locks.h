@@ -9,6 +9,7 @@
 
 #include "core/client/executor.h"
 #include "core/client/session/delegations.h"
+#include "core/client/session/unlocks.h"
 #include "core/lock/table.h"
 #include "core/wire/message.h"
 
@@ -27,6 +28,7 @@ struct agent_locks {
     struct lock *lost; /* owners that have not been told, or go on */
     uint32_t lost_count, lost_room;
     struct delegations delegations;
+    struct unlocks unlocks;
 };
 
 void agent_locks_init(struct remote *remote);

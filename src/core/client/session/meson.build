@@ -12,6 +12,7 @@ core_sources += files(
   'session.c',
   'slots.c',
   'syncs.c',
+  'unlocks.c',
   'unstable.c',
   'watcher.c',
 )

@@ -158,12 +158,13 @@ static void take_lapse(struct remote *remote)
         unstable_lapse(remote);
 }
 
-/* PO4, PO5 */
-static void take_fork(struct remote *remote)
+void position_fork(struct remote *remote)
 {
     struct position *p = &remote->position;
     const struct remote_heir *heir = &remote->write_back.heir;
     const enum err given_up = remote->given_up;
+    const uint64_t lost_offset = has_lapsed(p, &remote->route.view) ? 0 : p->offset;
+    p->has_forked = true;
     if (remote_owes(remote) || remote->changes != remote->synced)
         write_back_note_fork(remote);
     remote->given_up = ERR_FORKED;
@@ -174,7 +175,10 @@ static void take_fork(struct remote *remote)
     unstable_fork(remote);
     memo_forget(remote);
     remote->seen = remote->closes.answered = STAMP_ZERO;
-    *p = (struct position){.confirmed_in = p->confirmed_in, .session_has_ended = true};
+    *p = (struct position){.confirmed_in = p->confirmed_in,
+                           .lost_offset = lost_offset,
+                           .has_forked = true,
+                           .session_has_ended = true};
     session_close(remote);
     session_lost(remote);
     remote->given_up = given_up;
@@ -227,7 +231,7 @@ bool position_takes_terms(struct remote *remote, const struct message *answer)
     if (loss == LOSS_LAPSE)
         take_lapse(remote);
     else if (loss == LOSS_FORK)
-        take_fork(remote);
+        position_fork(remote);
     else
         note_stable(remote, told->stable);
     if (loss != LOSS_NONE)

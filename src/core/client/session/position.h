@@ -19,8 +19,10 @@
  *        sent again: the journal keeps those. The session ends, with its locks and caches.
  *   PO5  The owner hears of a fork before any request ends, and before the journal has a later
  *        position. So a process that dies meanwhile leaves the fork for the next one to find.
+ *   PO6  A multi-site client that has to go on without changes which it has seen (NR4 of
+ *        routing/route_near.c) takes that for a fork.
  *
- * Gossip and PBFT have no timelines, and these calls do nothing there.
+ * Gossip and PBFT have no timelines, and the other calls do nothing there.
  */
 #ifndef PACTFS_CLIENT_SESSION_POSITION_H
 #define PACTFS_CLIENT_SESSION_POSITION_H
@@ -38,6 +40,8 @@ struct position {
     uint64_t seen_in;       /* the view of the answer that brought `offset` */
     uint64_t lost_in;       /* the view in which the last lapse or fork was found */
     uint64_t settled_ns;    /* when a primary that lacked it was last dealt with */
+    uint64_t lost_offset;   /* for the next OPEN: PS5 */
+    bool has_forked;        /* ever */
     bool unsaved;           /* the journal has an earlier one */
     bool session_has_ended; /* by a fork, and the next one has not begun */
 };
@@ -51,6 +55,7 @@ bool position_takes_reply(struct remote *remote, const struct message *reply);
 bool position_takes_terms(struct remote *remote, const struct message *answer);
 /* Before the client takes this view. True: nothing may be sent before its primary has answered. */
 bool position_new_view(struct remote *remote, const struct view *view);
+void position_fork(struct remote *remote); /* PO4, PO5 */
 /* Without a journal these do nothing. `seen` and `view` are from the session's note. */
 void position_save(struct remote *remote);
 void position_load(struct remote *remote, uint64_t seen, uint64_t view);

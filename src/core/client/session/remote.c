@@ -113,7 +113,7 @@ void remote_deliver(struct remote *remote, uint32_t from, const struct message *
 {
     if (direct_deliver(remote, from, message))
         return;
-    if (remote->journal.kernel_unknown &&
+    if ((remote->journal.kernel_unknown || reboot_is_pending(remote)) &&
         (message->kind == MESSAGE_HOLDS || message->kind == MESSAGE_RECALL))
         return; /* it comes again */
     if (remote->postponed)
@@ -330,7 +330,7 @@ void remote_free(struct remote *remote)
 {
     if (!remote)
         return;
-    if (remote_is_recovering(remote) && remote_owes(remote)) {
+    if ((remote_is_recovering(remote) && remote_owes(remote)) || reboot_is_pending(remote)) {
         remote_abandon(remote); /* the journal has them for the next mount */
         return;
     }

@@ -54,6 +54,7 @@ static void ask_session(struct remote *remote, uint64_t now)
         open.session = remote->journal.predecessor; /* GP5 of replica/clients/grace_period.c */
     open.open.writes_back = remote->options.behind;
     open.open.position = position_to_tell(remote);
+    open.open.lost_offset = remote->position.lost_offset;
     /* Making one is work for all replicas: not as often as a mere question. */
     remote->route.probe_ns = now + remote->timing.retry;
     remote->route.ops->ask(remote, &open);
@@ -79,6 +80,7 @@ void session_use(struct remote *remote, uint64_t now)
     m.renew.position = position_to_tell(remote);
     m.renew.pause_ns = rest_renews(remote, now);
     m.visit.fence = agent_locks_fence(remote);
+    reboot_describe(remote, &m.renew);
     remote->renewed_ns = now;
     remote->route.ops->ask(remote, &m);
     host_renew(remote, now);
@@ -146,6 +148,7 @@ void session_opened(struct remote *remote, uint32_t from, const struct message *
         !remote->position.session_has_ended)
         remote->options.renewed(remote->options.ctx);
     remote->position.session_has_ended = false;
+    remote->position.lost_offset = 0;
     remote->route.ops->opened(remote, from);
     tell_begun(remote, OK);
 }
@@ -158,7 +161,7 @@ void session_renewed(struct remote *remote, uint32_t from, const struct message 
     if (!remote->session || message->session != remote->session)
         return;
     locate_learn(remote, &message->terms.view);
-    if (!position_takes_terms(remote, message) ||
+    if (!position_takes_terms(remote, message) || reboot_takes_answer(remote, message) ||
         !remote->route.ops->renewed(remote, from, message->terms.sent_ns) ||
         !replay_renewed(remote, message))
         return;

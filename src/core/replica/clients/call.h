@@ -20,6 +20,7 @@
 #define PACTFS_REPLICA_CLIENTS_CALL_H
 
 #include "core/chunk/direct.h"
+#include "core/replica/clients/barrier.h"
 #include "core/replica/clients/client_leases.h"
 #include "core/replica/clients/confined_leases.h"
 #include "core/replica/clients/schedule.h"
@@ -62,6 +63,7 @@ enum call_reason {
     REASON_PREPARED,    /* likewise one that awaits its decision */
     REASON_TRANSACTION, /* its own cannot begin or end yet */
     REASON_SCHEME,      /* the replicas have to decide something first */
+    REASON_BARRIER,     /* barrier.c */
     REASON_THROTTLE,    /* a large write lets small changes pass: throttle.h */
 };
 
@@ -147,6 +149,7 @@ struct call {
     bool barred_writes;
 
     /* --- unused by the default contract's changes --- */
+    struct call_barrier barrier;
     struct {
         struct stamp state;   /* all that is committed up to there was there when it was read */
         struct store_pin pin; /* of that state, if it is not the newest */

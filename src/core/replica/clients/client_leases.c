@@ -153,6 +153,8 @@ void client_leases_returned(struct clients *c, uint32_t from, const struct messa
         return;
     session_heard(c, session, from, m);
     session->reminded = 0;
+    if (m->serial > session->write_back.flushed && m->serial <= c->leases.recalls)
+        session->write_back.flushed = m->serial;
     for (uint32_t i = 0; i < m->recall.ino_count; i++) {
         struct granted *inode = grants_find(&c->leases.grants, m->recall.inos[i]);
         struct grant *grant = inode ? grant_find(inode, session) : NULL;
@@ -481,6 +483,18 @@ bool client_leases_gather_all(struct clients *c)
     return gather(c, NULL);
 }
 
+enum flush client_leases_flush(struct clients *c, struct session *session)
+{
+    if (!session->recalled_grants.oldest)
+        ask_back(c, session->held_grants.oldest);
+    if (is_returning(c, session->recalled_grants.oldest))
+        return FLUSH_UNDER_WAY;
+    if (grace_protects(c, session))
+        return FLUSH_SILENT;
+    session->passed_over = true;
+    return FLUSH_OVER;
+}
+
 /* H3. What was answered under exclusive leases nobody else can have been promised. */
 static bool is_inherited(const struct call *call)
 {
@@ -660,6 +674,7 @@ uint64_t clients_leases_extended(const struct clients *c)
 /* What it has is void in another epoch; it has no promise. */
 static void forget(struct clients *c, struct session *session)
 {
+    barriers_lose(c, session);
     grants_drop_all(&c->leases.grants, session);
     INVARIANT(now_ns(c) >= session->promised_until); /* H1: nobody will wait for it */
     session->epoch++;

@@ -73,6 +73,14 @@ bool client_leases_rest(const struct clients *c, uint64_t ino);
 /* Asks all sessions for their exclusive leases: true while some stand. */
 bool client_leases_gather(struct call *call);
 bool client_leases_gather_all(struct clients *c); /* the same, for no call */
+enum flush {
+    FLUSH_DONE,
+    FLUSH_UNDER_WAY,
+    FLUSH_SILENT, /* only its grace period protects it */
+    FLUSH_OVER,   /* J3 of write_back.c applies */
+};
+/* Keeps a recall under way for a session that has leases; client_leases_asked follows. */
+enum flush client_leases_flush(struct clients *c, struct session *session);
 /* Everybody is asked for its lease on the inode; client_leases_asked follows. True while one may
  * still answer from it. */
 bool client_leases_recall(struct clients *c, uint64_t ino);

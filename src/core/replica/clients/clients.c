@@ -196,6 +196,7 @@ static bool says_who(enum message_kind kind)
 
 static void opens(struct clients *c, uint32_t from, const struct message *m)
 {
+    positions_hear_loss(c, &m->open);
     c->server->open(c, from, m);
 }
 
@@ -234,6 +235,10 @@ void clients_deliver(struct clients *c, uint32_t from, const struct message *m)
 {
     if (m->guest) {
         guests_deliver(c, from, m);
+        return;
+    }
+    if (m->kind == MESSAGE_RENEW && m->renew.resume.inquires) {
+        write_back_inquired(c, from, m);
         return;
     }
     if (says_who(m->kind) && !c->server->hears(c, from, m))

@@ -168,7 +168,7 @@ static enum err update(struct clients *c, struct session *session)
 enum err footprint_record(struct clients *c, struct session *session, struct stamp *need)
 {
     struct footprint *f = &session->footprint;
-    if (!f->machine[0] && c->machine && !session->asker && grace_period_of(c, session))
+    if (!f->machine[0] && c->machine && !session->asker && session->write_back.able)
         c->machine(c->served_ctx, session->from, f->machine);
     enum err err = update(c, session);
     if (stamp_less(*need, f->recorded))

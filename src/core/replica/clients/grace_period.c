@@ -42,6 +42,11 @@ bool grace_protects(const struct clients *c, const struct session *session)
            (back || covered) && !MUTANT(no_grace_period); /* GP3 */
 }
 
+bool grace_has_run_out(const struct clients *c, const struct session *session)
+{
+    return grace_period_of(c, session) && !time_left(c, session);
+}
+
 /* A client that is heard may still be deaf: it then returns no lease, and finds no new primary. */
 static bool responds(const struct clients *c, const struct session *session)
 {

@@ -22,6 +22,8 @@ struct absence {
 uint64_t grace_period_of(const struct clients *c, const struct session *session);
 /* GP1: must its exclusive leases and locks stay, however silent it is? */
 bool grace_protects(const struct clients *c, const struct session *session);
+/* It had one, which is used up, or which an eviction has ended. */
+bool grace_has_run_out(const struct clients *c, const struct session *session);
 void grace_tick(struct clients *c);
 
 /* A silent client that holds something under its grace period. */

@@ -108,8 +108,10 @@ void lessees_tick(struct clients *c)
     for (lessee = RB_MIN(sessions, &c->lessees.all); lessee; lessee = next) {
         next = RB_NEXT(sessions, &c->lessees.all, lessee);
         bool silent = now - lessee->heard > SILENT_FAILOVERS * c->timing.failover;
-        if ((silent && now >= lessee->promised_until) || MUTANT(lessee_forgotten_early))
+        if ((silent && now >= lessee->promised_until) || MUTANT(lessee_forgotten_early)) {
+            barriers_lose(c, lessee);
             drop(c, lessee);
+        }
     }
 }
 
@@ -151,6 +153,8 @@ bool lessees_hear(struct clients *c, uint32_t from, const struct message *m)
     struct session *lessee = lessee_find(c, m->session);
     if (!lessee)
         lessee = add(c, m);
+    if (lessee->write_back.able && !lessee->footprint.machine[0] && c->machine) /* for barrier.c */
+        c->machine(c->served_ctx, from, lessee->footprint.machine);
     if (lessee->moves < m->visit.moves)
         lessee->moves = m->visit.moves;
     session_heard(c, lessee, from, m);

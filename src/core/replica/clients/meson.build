@@ -1,6 +1,7 @@
 core_sources += files(
   'answers.c',
   'backup_reads.c',
+  'barrier.c',
   'batch.c',
   'block_map.c',
   'call.c',

@@ -61,6 +61,16 @@ struct message_seen positions_confirm(struct clients *c, const struct message_se
                                      ancestry_encode(current_ancestry(c), c->positions.encoded)};
 }
 
+void positions_hear_loss(struct clients *c, const struct message_open *open)
+{
+    struct rm_guard *guard = c->group->guard;
+    if (!open->lost_offset || !leads(c) || c->positions.reported_in == c->group->reign)
+        return;
+    c->positions.reported_in = c->group->reign;
+    if (guard && guard->note_loss)
+        guard->note_loss(guard, open->lost_offset);
+}
+
 static uint64_t newest_of(const struct ws_found *objects, uint32_t count)
 {
     uint64_t newest = 0;

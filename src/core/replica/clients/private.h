@@ -15,6 +15,7 @@
  *                      lease_supply.c, lease_ahead.c: what goes with an answer; write_back.c;
  *                      prefetch.c, time_slices.c, extras.c: leases that it did not need;
  *                      lessees.c: where each replica answers alone
+ *   snapshots, backups barrier.c: they wait for the changes that clients have answered
  *   locks, open files  locks.c, orphans.c
  *   large writes       throttle.c: small changes pass them
  *   limits             counting.c
@@ -33,6 +34,7 @@
 #include "core/metrics/activity.h"
 #include "core/registry/records.h"
 #include "core/replica/clients/answers.h"
+#include "core/replica/clients/barrier.h"
 #include "core/replica/clients/batch.h"
 #include "core/replica/clients/client_leases.h"
 #include "core/replica/clients/clients.h"
@@ -84,6 +86,7 @@ struct clients {
     struct orphans orphans;
     struct counting counting;
     struct client_leases leases;
+    struct barriers barriers;
     struct confined_leases confined_leases;
     struct lessees lessees;
     struct locks locks;

@@ -79,6 +79,8 @@ static void response(struct call *call)
     if (serve_tells(call))
         m.reply.result = request->result;
     extension_reply(call, &m);
+    if (call->barrier.left_out.len)
+        m.reply.result.value = call->barrier.left_out;
     struct session *session = call->caches ? lessee_find(c, call->session) : NULL;
     if (session) {
         m.reply.lease = call->lease;
@@ -645,7 +647,7 @@ void call_execute(struct call *call)
         call_block(call, REASON_THROTTLE);
         return;
     }
-    if (paths_takes(call))
+    if (paths_takes(call) || barrier_takes(call))
         return;
     if (call_is_near(call))
         make_room(call); /* it may have waited: guests.c */

@@ -206,6 +206,7 @@ static bool suspend(struct clients *c, struct session *session, enum revocation 
         tell_suspended(c, session, " and locks");
     else if (!told)
         tell_suspended(c, session, taken.len ? ", and the locks that others want" : "");
+    barriers_lose(c, session);
     revoke_leases(c, session);
     transactions_end(c, session->id); /* SN5 */
     if (what == REVOKE_LOCKS_TOO)

@@ -164,6 +164,7 @@ bool write_back_end(struct clients *c, struct session *session)
 {
     uint64_t id = session->id;
     INVARIANT(!grace_protects(c, session)); /* GP1 */
+    barriers_lose(c, session);
     if (c->lessees.soft) {
         lessee_revoke(c, session);
         return true;
@@ -241,6 +242,23 @@ void write_back_heard(struct clients *c, struct session *session, const struct m
     look_whether_back(c, session);
     if (skips) /* what waited for its turn ends */
         calls_go_on(c);
+}
+
+void write_back_inquired(struct clients *c, uint32_t from, const struct message *renew)
+{
+    if (!serves(c)) {
+        c->server->astray(c, from, renew);
+        return;
+    }
+    const struct session *session = session_find(c, renew->session);
+    struct message answer = session_answer(c, renew, renew->session);
+    if (session && !session_is_silent(c, session)) {
+        answer.err = ERR_AGAIN;
+    } else if (session && session->write_back.failed < renew->renew.behind.first) {
+        answer.terms.resume.next = session->write_back.turn;
+        answer.terms.resume.generation = session->suspension.generation;
+    }
+    send_message(c->group, from, &answer);
 }
 
 bool write_back_waits(const struct call *call)

@@ -41,6 +41,7 @@ struct write_back {
     enum err failed_err;
     bool owes;            /* it has said that some of its changes are not answered yet */
     bool more_follow;     /* its last request was `followed`: batch.h */
+    uint64_t flushed;     /* what it had answered before this recall is made: barrier.c */
     uint64_t progressed;  /* J8: when it last made progress; 0: never */
     uint64_t moved;       /* bytes of data from and to it, as last seen */
     uint64_t link_looked; /* and when */
@@ -62,6 +63,9 @@ bool write_back_end(struct clients *c, struct session *session);
 
 /* A message of the session says what it has answered, and what was answered to it. */
 void write_back_heard(struct clients *c, struct session *session, const struct message *message);
+/* Answers a client that has found a session's journal after a reboot. The session is not touched:
+ * the journal may be a copy. */
+void write_back_inquired(struct clients *c, uint32_t from, const struct message *renew);
 void write_back_set_presence(struct clients *c, struct session *session, enum presence presence);
 /* J4: may another session than the call's, which is MISSING, have changed the inode? */
 bool write_back_misses(const struct call *call, uint64_t ino);

@@ -93,6 +93,12 @@ static bool confirms(struct group *group, uint64_t since)
     return true;
 }
 
+static enum err gather(struct group *group, struct replica_barrier *barrier,
+                       struct barrier_sites *out)
+{
+    return peer_barrier_gather(lazy_of(group), barrier, out);
+}
+
 static bool expects_snapshot(struct group *group)
 {
     return lazy_snapshots_hasten(lazy_of(group));
@@ -148,6 +154,7 @@ const struct group_ops lazy_group = {
     .awaits = awaits,
     .confirms = confirms,
     .expects_snapshot = expects_snapshot,
+    .gather = gather,
     .past = past,
     .merges = merges,
     .parted = parted,

@@ -34,23 +34,32 @@
 #include "core/replica/gossip/optimistic/orderer.h"
 #include "core/store/replicate.h"
 
-enum { HAVE_ASKS = 1, HAVE_WHOLE = 2 };
+/* Release 0.6 sets 4. */
+enum { HAVE_ASKS = 1, HAVE_WHOLE = 2, HAVE_BARRIER = 8 };
 
 struct bytes have_encode(const struct have *have, struct arena *arena)
 {
+    const bool barrier = have->barrier.question || have->barrier.answer;
     size_t room = 21 + PAST_BYTES(have->past.count) + 4 * (size_t)have->count;
+    room += barrier ? BARRIER_REPORT_BYTES : 0;
     room += have->retention.present ? retention_report_bytes(&have->retention) : 0;
     room += have->discarded.until ? DISCARDED_BYTES(have->discarded.count) : 0;
     INVARIANT(have->retention.present || !have->discarded.until);
     struct cursor c = cursor_over(arena_alloc(arena, room), room);
     struct bytes bytes = {c.at, room};
-    put_u8(&c, (uint8_t)((have->asks ? HAVE_ASKS : 0) | (have->whole ? HAVE_WHOLE : 0)));
+    put_u8(&c, (uint8_t)((have->asks ? HAVE_ASKS : 0) | (have->whole ? HAVE_WHOLE : 0) |
+                         (barrier ? HAVE_BARRIER : 0)));
     put_u64(&c, have->time);
     put_past(&c, &have->past);
     put_u64(&c, have->numbered);
     put_u32(&c, have->count);
     for (uint32_t i = 0; i < have->count; i++)
         put_u32(&c, have->nodes[i]);
+    if (barrier) {
+        put_u64(&c, have->barrier.question);
+        put_u64(&c, have->barrier.answer);
+        put_u8(&c, have->barrier.closes);
+    }
     if (have->retention.present)
         put_retention_report(&c, &have->retention);
     if (have->discarded.until)
@@ -72,6 +81,11 @@ enum err have_decode(struct bytes bytes, struct arena *arena, struct have *out)
         return ERR_DECODE;
     for (uint32_t i = 0; i < out->count; i++)
         out->nodes[i] = get_u32(&c);
+    if (flags & HAVE_BARRIER) {
+        out->barrier.question = get_u64(&c);
+        out->barrier.answer = get_u64(&c);
+        out->barrier.closes = get_u8(&c) != 0;
+    }
     if (!c.bad && cursor_left(&c))
         out->retention = get_retention_report(&c, arena);
     if (!c.bad && cursor_left(&c))
@@ -148,6 +162,7 @@ void gossip_tell(struct lazy *l, uint32_t to, bool asks)
         have.time = acknowledged_time(l);
         have.past = l->durable_past;
         have.numbered = l->durable_numbered;
+        have.barrier = peer_barrier_report(n);
         have.retention = retention_report(l, n);
         if (n && n->known)
             have.discarded = *newest_discarded(l, n);
@@ -234,6 +249,7 @@ void gossip_have(struct lazy *l, uint32_t from, const struct message *m)
         pull_heard(l, n, m);
         note_fields(l, n, m);
         retention_heard(l, n, &have, m->have.your_incarnation == l->incarnation);
+        peer_barrier_heard(l, n, have.barrier, m->version);
     }
     arena_free(&arena);
     if (err != OK || !l->serves || rebuild_isolates(l))

@@ -23,6 +23,7 @@
 #include "core/replica/gossip/discarded.h"
 #include "core/replica/gossip/journal.h"
 #include "core/replica/gossip/lazy.h"
+#include "core/replica/gossip/peer_barrier.h"
 #include "core/replica/gossip/pull.h"
 #include "core/replica/gossip/rebuild/rebuild.h"
 #include "core/replica/gossip/retention.h"
@@ -39,6 +40,7 @@ struct have {
     struct past past;
     uint64_t numbered;                /* so many decisions have taken effect there */
     uint32_t count, nodes[GROUP_MAX]; /* that have replicas, as far as it knows */
+    struct barrier_report barrier;
     struct retention_report retention;
     struct discarded discarded; /* only after `retention` */
 };
@@ -68,6 +70,7 @@ struct neighbour {
     struct discarded discarded;
     struct pull_giving giving;
     struct pull_taking taking;
+    struct peer_barrier barrier;
 };
 
 /* A request of the replica's own. */
@@ -106,6 +109,7 @@ struct lazy {
     uint32_t neighbour_count;
     struct work load, take, give, trim, cutting;
     struct pulls pulls;
+    struct barrier_rounds rounds;
     struct causal_cut cut;
     struct comparison *comparison;
     struct lazy_snapshots snapshots;

@@ -273,6 +273,7 @@ static void tick(struct env_timer *timer)
     if (l->orderer)
         clients_keep(l->clients);
     if (l->serves) {
+        peer_barrier_tick(l);
         if (orderer_leads(l->orderer))
             clients_tick(l->clients);
         if (!rebuild_isolates(l))
@@ -401,6 +402,11 @@ static void assigned(struct replica_manager *rm, const struct rm_place *places, 
         return;
     journal_share(l->journal, l->neighbour_count + 1);
     tell_members(l);
+}
+
+static bool drain(struct replica_manager *rm, const struct rm_removal *removal)
+{
+    return peer_barrier_drain(of(rm), removal);
 }
 
 /* --- making the volume --- */
@@ -657,6 +663,7 @@ const struct rm_ops lazy_scheme = {
     .deliver = deliver,
     .lost = lost,
     .assigned = assigned,
+    .drain = drain,
     .hand_over = hand_over,
     .scrub = scrub,
     .status = status,

@@ -9,6 +9,7 @@ core_sources += files(
   'causal_cut.c',
   'comparison.c',
   'gossip.c',
+  'peer_barrier.c',
   'pull.c',
   'give.c',
   'journal.c',

@@ -3,6 +3,7 @@
  * write_leases.c: see write_leases.h.
  */
 #include "core/fs/inode.h"
+#include "core/replica/barrier.h"
 #include "core/replica/pbft/private.h"
 
 #define TAKEN_MOST   ((APART_INO - DRAWN_INO) / WRITE_LEASE_NUMBERS)
@@ -76,6 +77,18 @@ static bool meet(void *ctx, const struct ws_found *object)
     return true;
 }
 
+/* core/replica/barrier.h. An ordered letter passes, because replicas of release 0.6 would decide
+ * otherwise. A client orders it only when a holder is silent, or some replica has seen the end. */
+static void meet_barrier(const struct lease_use *use, struct meeting *m)
+{
+    const struct fs_op *op = &use->asked->request.op;
+    if (use->batch || op->code != FS_GETATTR || !(op->flags & FS_BEGIN_BARRIER))
+        return;
+    for (uint32_t i = 0; i < m->table->count; i++)
+        if (m->table->leases[i].term != m->term && !m->table->leases[i].ended)
+            m->blockers |= 1u << i;
+}
+
 static bool is_blocked(struct byzantine *b, const struct lease_table *table,
                        struct request *request)
 {
@@ -85,6 +98,7 @@ static bool is_blocked(struct byzantine *b, const struct lease_table *table,
         ws_each_object(&request->ws, true, meet, &m);
         ws_each_object(&request->ws, false, meet, &m);
     }
+    meet_barrier(use, &m);
     use->blockers = m.blockers;
     for (uint32_t i = 0; i < table->count; i++) {
         if (!(m.blockers >> i & 1))

@@ -4,15 +4,20 @@
  */
 #include "node/cell/volumes/guard.h"
 
+#include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "core/base/hex.h"
 #include "core/cell/writeback.h"
 #include "io/control/refusal.h"
 #include "io/json.h"
+#include "io/whole_file.h"
 #include "node/cell/calls.h"
 #include "node/cell/machines/clones.h"
 #include "node/cell/registry/manager.h"
@@ -60,6 +65,7 @@ struct preserving {
     enum preserve_cause cause;
     char reason[160];
     char clone[QUARANTINE_PATH_MAX];
+    const char *home; /* of a loss that a client has reported; its job may outlive the host */
     enum err err;
     struct store_error error;
 };
@@ -107,19 +113,25 @@ static void clone_made(struct env_job *job)
     env->ops->submit(env, &p->job);
 }
 
-static void describe_loss(struct preserving *p)
+static void describe_loss(struct preserving *p, const char *who, uint64_t time)
 {
-    struct rm_status status;
     struct tm parts = {.tm_mday = 1};
     char moment[32];
-    rm_status(p->host->manager, &status);
-    const time_t seconds = (time_t)(stamp_wall_ns(status.last) / (1000 * CELL_MS));
+    const time_t seconds = (time_t)(stamp_wall_ns((struct stamp){.time = time}) / (1000 * CELL_MS));
     gmtime_r(&seconds, &parts);
     strftime(moment, sizeof moment, "%Y-%m-%dT%H:%M:%SZ", &parts);
-    snprintf(p->reason, sizeof p->reason,
-             "the witness knew of changes up to %s, but the replicas went on from an older state, "
-             "as after a restore",
-             moment);
+    snprintf(
+        p->reason, sizeof p->reason,
+        "%s knew of changes up to %s, but the replicas went on from an older state, as after a "
+        "restore",
+        who, moment);
+}
+
+static void describe_witness(struct preserving *p)
+{
+    struct rm_status status;
+    rm_status(p->host->manager, &status);
+    describe_loss(p, "the witness", status.last.time);
 }
 
 static void preserve(void *ctx, enum preserve_cause cause)
@@ -128,13 +140,41 @@ static void preserve(void *ctx, enum preserve_cause cause)
     p->host = ctx;
     p->cause = cause;
     if (cause == PRESERVE_WITNESS)
-        describe_loss(p);
+        describe_witness(p);
     else
         snprintf(p->reason, sizeof p->reason, "it may have changes that the other replicas lack");
     p->record = p->host->volume->record;
     p->job = (struct env_job){.run = make_clone, .done = clone_made};
     snprintf(p->clone, sizeof p->clone, "%s/clone.new", p->host->dir);
     p->host->cell->env->ops->submit(p->host->cell->env, &p->job);
+}
+
+static void file_loss(struct env_job *job)
+{
+    struct preserving *p = OWNER(job, struct preserving, job);
+    const struct quarantine_item item = {QUARANTINE_WITNESS, p->record.identity.uuid,
+                                         p->record.name, p->reason, false};
+    struct quarantine_entry entry;
+    p->err = quarantine_begin(p->home, &item, &entry, &p->error);
+}
+
+static void loss_filed(struct env_job *job)
+{
+    struct preserving *p = OWNER(job, struct preserving, job);
+    journal_error("volume %s has lost committed changes: %s; %s", p->record.name, p->reason,
+                  p->err == OK ? "see: pactfs doctor" : p->error.text);
+    free(p);
+}
+
+static void note_loss(void *ctx, uint64_t time)
+{
+    const struct host *host = ctx;
+    struct preserving *p = zalloc(sizeof *p);
+    describe_loss(p, "a client", time);
+    p->home = host->cell->home.path;
+    p->record = host->volume->record;
+    p->job = (struct env_job){.run = file_loss, .done = loss_filed};
+    host->cell->env->ops->submit(host->cell->env, &p->job);
 }
 
 /* --- asking --- */
@@ -211,6 +251,62 @@ static enum fence_cause kept_fence(const struct host *host)
     return replica_flag(host, FLAG_OLD_HOME) ? FENCE_OLD_HOME : FENCE_CLONE;
 }
 
+/* GU5 of core/cell/guard.h: HOME/progress/UUID */
+struct progress {
+    struct env_job job;
+    char folder[HOME_PATH_MAX + 16], path[HOME_PATH_MAX + 64];
+    uint64_t time;
+};
+
+static void name_progress(const struct host *host, struct progress *p)
+{
+    char uuid[33];
+    record_uuid_print(host->volume->record.identity.uuid, uuid);
+    snprintf(p->folder, sizeof p->folder, "%s/progress", host->cell->home.path);
+    snprintf(p->path, sizeof p->path, "%s/%s", p->folder, uuid);
+}
+
+/* If this fails, the file has an earlier time, which only hides a restore. */
+static void write_progress(struct env_job *job)
+{
+    const struct progress *p = OWNER(job, struct progress, job);
+    if (!p->time) {
+        (void)quarantine_erase(p->path, ERASE_REDUNDANT);
+        return;
+    }
+    (void)mkdir(p->folder, 0700);
+    const int fd = open(p->path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return;
+    (void)dprintf(fd, "%020" PRIu64 "\n", p->time);
+    close(fd);
+}
+
+static void progress_written(struct env_job *job)
+{
+    free(OWNER(job, struct progress, job));
+}
+
+static void keep_progress(void *ctx, uint64_t time)
+{
+    const struct host *host = ctx;
+    struct progress *p = zalloc(sizeof *p);
+    name_progress(host, p);
+    p->time = time;
+    p->job = (struct env_job){.run = write_progress, .done = progress_written};
+    host->cell->env->ops->submit(host->cell->env, &p->job);
+}
+
+static uint64_t kept_progress(const struct host *host)
+{
+    struct progress p;
+    name_progress(host, &p);
+    char *text = whole_file_read(p.path, NULL);
+    const uint64_t time = text ? strtoull(text, NULL, 10) : 0;
+    free(text);
+    return time;
+}
+
 static void restart(void *ctx)
 {
     struct host *host = ctx;
@@ -238,6 +334,8 @@ struct guard *host_guard_new(struct host *host)
                                          .recall = recall,
                                          .ask = ask_replica,
                                          .preserve = preserve,
+                                         .note_loss = note_loss,
+                                         .keep_progress = keep_progress,
                                          .keep_fenced = keep_fenced,
                                          .restart = restart,
                                          .say = say,
@@ -251,5 +349,6 @@ struct guard *host_guard_new(struct host *host)
                                              .lineage = &host->lineage,
                                              .node_name = cell->file.self,
                                              .fenced = kept_fence(host),
+                                             .progress = kept_progress(host),
                                              .keep_ns = (uint64_t)CELL_LEFT_S * 1000 * CELL_MS});
 }

@@ -204,8 +204,11 @@ static void find_name(void *ctx)
 {
     struct notice *notice = ctx;
     const struct identity *identity = transport_who(notice->host->cell->transport, notice->who);
+    const struct cell_node *node = catalog_node(notice->host->cell->catalog, notice->who);
     snprintf(notice->name, sizeof notice->name, "%.60s",
-             identity ? identity->name : "(a disconnected client)");
+             identity ? identity->name
+             : node   ? node->record.name
+                      : "(a disconnected client)");
 }
 
 static void machine(void *ctx, uint32_t who, char name[ACTIVITY_NAME])
