@@ -77,7 +77,7 @@ class Settings(site.Case):
         os.mkdir(f'{where}/.snapshots/before')
         machine.run('backup', 'create', where, target, '--dry-run')
         self.assertFalse(os.path.exists(target))
-        machine.run('backup', 'create', where, target)
+        machine.run('backup', 'create', where, target, '--no-snapshots')
         backups = glob.glob(f'{target}/*/*.pactfs')
         site.write(f'{where}/tree/file', b'newer')
         site.write(f'{where}/tree/added', b'')
