@@ -4,7 +4,7 @@
  *
  * A cell's volume is mounted as it was then, for as long as it takes; a local one shows its
  * snapshots itself. A copy gets its name when it is complete, so an interruption loses nothing.
- * --overwrite changes what is there in place (backup/rollback.h).
+ * --overwrite changes what is there in place (backup/rollback.h), in a transaction if it can.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -27,6 +28,7 @@
 #include "cli/dir_path.h"
 #include "cli/relay/earlier.h"
 #include "cli/snapshot_local.h"
+#include "cli/txn/function.h"
 #include "core/client/snapshots.h"
 #include "io/fuse/volume_attribute.h"
 #include "io/nofollow.h"
@@ -186,15 +188,73 @@ static void say_quotas(const struct restoring *r)
                "with: pactfs quota set DIR SIZE\n");
 }
 
-static int put_over(struct restoring *r)
+static int say_restored(const struct restoring *r)
 {
-    if (!rollback_check(&r->rollback, r->source, r->destination))
-        return say_failure(r, "Nothing was changed");
-    if (!rollback_run(&r->rollback, r->source, r->destination))
-        return say_failure(r, "It is partly restored; run the same command again to complete it");
     printf("restored %s\n", r->path);
     say_quotas(r);
     return say_lost_metadata(r);
+}
+
+/* In memory that the transaction's processes share. */
+struct transacted {
+    struct restoring *restoring;
+    struct rollback result; /* only its numbers are valid */
+    char failed[HOME_PATH_MAX];
+};
+
+static bool roll_back_inside(void *ctx)
+{
+    struct transacted *t = ctx;
+    struct restoring *r = t->restoring;
+    const struct entry_at destination = open_entry(r->path);
+    r->rollback.error = destination.dir < 0 ? errno : 0;
+    const bool good = destination.dir >= 0 && rollback_run(&r->rollback, r->source, destination);
+    t->result = r->rollback;
+    snprintf(t->failed, sizeof t->failed, "%s", text_string(&r->rollback.failed));
+    return good;
+}
+
+/* Other users' transactions see no owners, and none shares chunks. False: nothing was done. */
+static bool put_over_atomically(const struct arguments *arguments, struct restoring *r, int *code)
+{
+    enum mounting_outcome outcome;
+    if (!r->then[0] || r->rollback.shares || geteuid() != 0 || interrupted)
+        return false;
+    struct transacted *t =
+        mmap(NULL, sizeof *t, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (t == MAP_FAILED)
+        return false;
+    t->restoring = r;
+    *code = txn_function_run(arguments, &(struct txn_function){r->mount, roll_back_inside, t},
+                             &outcome);
+    hear_signals();
+    if (outcome == TRANSACTION_COMMITTED) {
+        r->rollback.not_chowned = t->result.not_chowned;
+        r->rollback.attributes_lost = t->result.attributes_lost;
+        r->rollback.new_directories = t->result.new_directories;
+        *code = say_restored(r);
+    } else if (outcome == TRANSACTION_ROLLED_BACK) {
+        r->rollback.error = t->result.error ? t->result.error : EINTR;
+        text_add(&r->rollback.failed, "%s", t->failed);
+        *code = say_failure(r, "Nothing was changed");
+    } else if (outcome == TRANSACTION_TOO_LARGE) {
+        (void)complain(
+            "warning: the changes are too large for a transaction, so they are made one by one");
+    }
+    munmap(t, sizeof *t);
+    return outcome != TRANSACTION_NOT_BEGUN && outcome != TRANSACTION_TOO_LARGE;
+}
+
+static int put_over(const struct arguments *arguments, struct restoring *r)
+{
+    if (!rollback_check(&r->rollback, r->source, r->destination))
+        return say_failure(r, "Nothing was changed");
+    int code = EXIT_FAILED;
+    if (put_over_atomically(arguments, r, &code))
+        return code;
+    if (!rollback_run(&r->rollback, r->source, r->destination))
+        return say_failure(r, "It is partly restored; run the same command again to complete it");
+    return say_restored(r);
 }
 
 static int say_both_there(const struct restoring *r)
@@ -317,7 +377,7 @@ static int bring_back(const struct arguments *arguments, struct restoring *r)
     else if (dry_run(arguments))
         code = preview(arguments, r, over);
     else
-        code = over ? put_over(r) : put_copy(r);
+        code = over ? put_over(arguments, r) : put_copy(r);
     if (r->source.dir >= 0)
         close(r->source.dir);
     if (r->destination.dir >= 0)

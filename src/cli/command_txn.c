@@ -33,6 +33,7 @@
 
 #define TIMEOUT_MOST_MS (UINT64_C(7) * 86400 * 1000)
 #define RETRY_MOST      1000000u
+#define FUNCTION_RETRY  5u
 #define ALONE_AFTER     3u  /* attempts */
 #define EXIT_TIMEOUT    124 /* as timeout(1) */
 
@@ -126,7 +127,7 @@ _Noreturn static void carry_out(struct attempt *attempt)
         txn_originals_add_view(&attempt->originals, attempt->proxy.mounts[i].point);
     for (uint32_t i = 0; i < attempt->places.count; i++)
         txn_originals_add_view(&attempt->originals, attempt->places.items[i].dir);
-    attempt->transaction.creating = txn_originals_hold;
+    attempt->transaction.creating = attempt->command.function ? NULL : txn_originals_hold;
     attempt->transaction.ctx = &attempt->originals;
     attempt->transaction.abandoned = return_originals;
     const int code = transact(attempt);
@@ -240,11 +241,11 @@ static bool may_succeed_again(enum mounting_outcome outcome)
     return outcome == TRANSACTION_OVERTAKEN || outcome == TRANSACTION_GONE;
 }
 
-static int run(struct attempt *attempt, uint64_t retry)
+static void try_until_settled(struct attempt *attempt, uint64_t retry)
 {
     struct mounting_end *end = attempt->transaction.end;
     catch_endings(&attempt->command.endings);
-    if (retry)
+    if (retry && !attempt->command.function)
         txn_input_open(&shared->input);
     try(attempt);
     while (may_succeed_again(end->outcome) && attempt->number < retry && !end->signal &&
@@ -262,6 +263,12 @@ static int run(struct attempt *attempt, uint64_t retry)
     }
     if (end->signal && (may_succeed_again(end->outcome) || end->outcome == TRANSACTION_NOT_BEGUN))
         end->outcome = TRANSACTION_TERMINATED;
+}
+
+static int run(struct attempt *attempt, uint64_t retry)
+{
+    const struct mounting_end *end = attempt->transaction.end;
+    try_until_settled(attempt, retry);
     txn_inherited_finish(&attempt->command.inherited, end->outcome == TRANSACTION_COMMITTED);
     report_originals(&shared->returned);
     const int code = report(end, attempt->number + 1);
@@ -320,12 +327,13 @@ static int add_place(const struct arguments *arguments, const char *word, struct
 }
 
 /* Without a proxy, this user's own process serves the views. */
-static int choose_places(const struct arguments *arguments, struct attempt *attempt)
+static int choose_places(const struct arguments *arguments, const char *const *words,
+                         struct attempt *attempt)
 {
     struct txn_places *places = &attempt->places;
     struct text volumes = {0};
-    for (uint32_t i = 0; arguments->words[i]; i++) {
-        int code = add_place(arguments, arguments->words[i], places);
+    for (uint32_t i = 0; words[i]; i++) {
+        int code = add_place(arguments, words[i], places);
         if (code != EXIT_DONE)
             return code;
     }
@@ -371,6 +379,29 @@ int command_txn(const struct arguments *arguments)
     if (txn_inherited_find(&attempt.command.inherited, &shared->end.error) != OK)
         return complain("%s", shared->end.error.text);
     txn_proxy_choose(&attempt.proxy, arguments->words);
-    const int code = attempt.proxy.count ? EXIT_DONE : choose_places(arguments, &attempt);
+    const int code =
+        attempt.proxy.count ? EXIT_DONE : choose_places(arguments, arguments->words, &attempt);
     return code == EXIT_DONE ? run(&attempt, retry) : code;
+}
+
+int txn_function_run(const struct arguments *arguments, const struct txn_function *function,
+                     enum mounting_outcome *outcome)
+{
+    static struct attempt attempt;
+    *outcome = TRANSACTION_NOT_BEGUN;
+    shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (shared == MAP_FAILED || getenv(TRANSACTION_VARIABLE))
+        return EXIT_FAILED;
+    attempt.transaction.end = &shared->end;
+    attempt.command =
+        (struct txn_command){.function = function, .cwd = "/", .input = &shared->input};
+    if (choose_places(arguments, (const char *const[]){function->mount, NULL}, &attempt) !=
+        EXIT_DONE)
+        return EXIT_FAILED;
+    try_until_settled(&attempt, FUNCTION_RETRY);
+    *outcome = shared->end.outcome;
+    if (*outcome == TRANSACTION_NOT_BEGUN || *outcome == TRANSACTION_TOO_LARGE ||
+        *outcome == TRANSACTION_ROLLED_BACK)
+        return EXIT_FAILED;
+    return report(&shared->end, attempt.number + 1);
 }

@@ -127,6 +127,21 @@ class Snapshots(Mounting):
             fcntl.flock(image, fcntl.LOCK_EX | fcntl.LOCK_NB)
             self.assertEqual(os.pread(image.fileno(), 9, 0), b'old')
 
+    def test_overwriting_is_atomic(self):
+        self.volume('v')
+        here, there = (self.mount(node).where for node in self.nodes[:2])
+        os.mkdir(f'{here}/d')
+        names = [f'd/{number:02}' for number in range(40)]
+        for name in names:
+            write(f'{here}/{name}', b'old')
+        self.pactfs('snapshot', 'create', 'v', 'then')
+        for name in names:
+            write(f'{here}/{name}', b'new')
+        with subprocess.Popen([PACTFS, 'restore', f'{here}/d', '--at', 'then', '--overwrite', '--home', self.nodes[0].home]) as restore:
+            self.wait_for('a file is restored', lambda: any(read(f'{there}/{name}') == b'old' for name in names))
+            restore.terminate()
+        self.assertEqual({read(f'{there}/{name}') for name in names}, {b'old'})
+
     def bring_back(self, now, state):
         top, other = os.path.join(now, 'd'), os.path.join(now, 'd.vor_dem_Umbau')
         words = ['restore', '--at', 'vor dem Umbau', top]

@@ -14,14 +14,16 @@
 #include <signal.h>
 
 #include "cli/txn/covers.h"
+#include "cli/txn/function.h"
 #include "cli/txn/inherited.h"
 #include "cli/txn/input.h"
 #include "node/mount/mounting.h"
 
 struct txn_command {
-    char *const *words; /* ended by NULL */
-    const char *cwd;    /* absolute */
-    sigset_t endings;   /* the signals that terminate the transaction */
+    char *const *words;                  /* ended by NULL */
+    const struct txn_function *function; /* runs in their place; or NULL */
+    const char *cwd;                     /* absolute */
+    sigset_t endings;                    /* the signals that terminate the transaction */
     struct txn_covers covers;
     struct txn_input *input;
     struct txn_inherited inherited;
