@@ -129,6 +129,7 @@ class Lapse(Rescue):
             for node in self.nodes:
                 node.end(signal.SIGKILL)
             for node in self.nodes:
+                shutil.rmtree(f'{node.home}/progress', ignore_errors=True)  # which would give the restore away
                 shutil.rmtree(f'{node.home}/volumes')
                 os.rename(f'{node.home}.image', f'{node.home}/volumes')
                 node.start()

@@ -150,7 +150,7 @@ class Isolation(unittest.TestCase):
         self.fall_silent('.')
         with self.node.popen(mm.BINARY, 'snapshot', 'create', self.volume, 'nightly', '--home', self.node.home, stdout=subprocess.DEVNULL,
                              stderr=subprocess.PIPE, text=True) as command:
-            advice = re.search(r'silent client x\. .*: pactfs (.*)', command.stderr.readline())
+            advice = re.search(r'silent client x, .*: pactfs (.*)', command.stderr.readline())
             self.node.run(*advice[1].split(), *([] if '--home' in advice[1] else ['--home', self.node.home]))
         self.assertEqual(command.returncode, 0)
 

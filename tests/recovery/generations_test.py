@@ -63,6 +63,7 @@ def take_image(node):
 
 
 def restore_image(node):
+    shutil.rmtree(f'{node.home}/progress', ignore_errors=True)  # which would give the restore away
     shutil.rmtree(f'{node.home}/volumes')
     os.rename(f'{node.home}.image', f'{node.home}/volumes')
 
