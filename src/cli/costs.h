@@ -19,7 +19,7 @@ void costs_print(const json_t *foreseen);
 /* Prints them, and asks if there is a loss among them, or if `loss`, which is as for confirmed(), is
  * not "". False: it has said why nothing is changed. */
 bool costs_confirmed(const struct arguments *arguments, const json_t *foreseen, const char *loss);
-/* Adds to `loss` what is lost when the node, a row of "nodes", is removed; nothing if it runs. */
+/* Adds what the removal of this row of "nodes" loses; nothing if that node runs. */
 void costs_add_removal(struct text *loss, const json_t *node);
 /* After that: lets `request` cause a loss only if one was confirmed. Returns `request`. */
 json_t *costs_limit(const struct arguments *arguments, const json_t *foreseen, json_t *request);

@@ -79,7 +79,7 @@ int volume_add_root_owner(const char *owner, json_t *request)
 
 int volume_check_root_owner(const char *home, const char *volume, const char *owner)
 {
-    struct owner ids;
+    struct owner ids = {0};
     struct store_error error = {""};
     if (parse_owner(owner, &ids) != EXIT_DONE)
         return EXIT_FAILED;
