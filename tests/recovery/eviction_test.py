@@ -53,7 +53,7 @@ class Eviction(site.Case):
             site.write(f'{near}/{name}', b'')
         self.assertIn('nothing was evicted', node.run('volume', 'evict', 'v', 'laptop', code=1).stderr)
         # Only a child may have the files open: each later child would close them, and wait for the stopped mount.
-        script = f'exec 3>>{self.far}/wanted 4>>{self.far}/other; flock 3; flock 4; echo; read; ! echo a >&3 && echo b >&4'
+        script = f'exec 3>>{self.far}/wanted 4>>{self.far}/other; flock 3; flock 4; echo; read; ! echo a >&3 && ! echo b >&4'
         with subprocess.Popen(['bash', '-c', script], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
             holder.stdout.readline()
             self.signal_laptop(signal.SIGSTOP)
@@ -73,7 +73,7 @@ class Eviction(site.Case):
             site.read(f'{self.far}/free')
             with open(f'{near}/other', 'rb') as other:
                 self.assertRaises(BlockingIOError, fcntl.flock, other, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        self.assertEqual((holder.returncode, site.read(f'{near}/wanted'), site.read(f'{near}/other')), (0, b'', b'b\n'))
+        self.assertEqual((holder.returncode, site.read(f'{near}/wanted'), site.read(f'{near}/other')), (0, b'', b''))
 
     def save(self, version):
         with open(f'{self.far}/draft', 'wb') as draft:

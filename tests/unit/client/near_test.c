@@ -228,6 +228,7 @@ static void what_nobody_has_is_forgotten_in_time(void **state)
     assert_int_equal(one.request.err, ERR_FORKED);
     assert_int_equal(all->lost, 1);
     ask_end(&one);
+    all->kept_count = 0; /* the new session gets the old one's number from these managers */
     change(all, 2);
     managers_free(all);
 }
