@@ -16,8 +16,8 @@ json_t *costs_of_leaving(const struct cell_home *home, uint32_t node);
 
 /* Prints the costs in such an answer as warnings. */
 void costs_print(const json_t *foreseen);
-/* Prints them, and asks if there is a loss among them, or if `loss`, which is as for confirmed(), is
- * not "". False: it has said why nothing is changed. */
+/* Prints them, and asks if there is a loss among them, or if `loss` is not "". That is a sentence
+ * as for confirmed(). False: it has said why nothing is changed. */
 bool costs_confirmed(const struct arguments *arguments, const json_t *foreseen, const char *loss);
 /* Adds what the removal of this row of "nodes" loses; nothing if that node runs. */
 void costs_add_removal(struct text *loss, const json_t *node);
