@@ -32,7 +32,7 @@ static const struct {
     [AWAIT_COPY] = {"copy", true, "the replica on node $N is still copying the volume",
                     "If it makes no progress, check the disk and the network of $N."},
     [AWAIT_UNSENT] = {"unsent", true, "the replica on node $N has yet to send its last changes",
-                      "Keep $N running and connected. If it is lost for good, give up those "
+                      "Keep $N running and connected. If it is permanently lost, give up those "
                       "changes: name the other nodes with `volume set --on` while it is down."},
     [AWAIT_SPACE] = {"space", true, "node $N has $F of free space, and a replica needs $B",
                      "Free space on $N, or add a node."},

@@ -222,7 +222,7 @@ static void a_machine_that_has_rebooted_does_not_wait_for_itself(void **state)
     append(f.one, "c");
     pass(2 * FAILOVER);
     assert_int_equal(call(locking(f.one, LOCK_EXCLUSIVE)), OK);
-    expect_text(f.dir, "one", "ac");
+    expect_text(f.dir, "one", "abc");
 }
 
 static bool evict(void *ctx, const struct silent_client *client)

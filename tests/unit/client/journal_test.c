@@ -101,17 +101,15 @@ static void the_next_mount_sends_the_changes_and_frees_the_locks(void **state)
     assert_int_equal(other(locking(f.one, LOCK_SHARED)).err, OK);
 }
 
-static void after_a_reboot_changes_are_kept_and_not_sent(void **state)
+static void after_a_reboot_each_change_is_made_once(void **state)
 {
     const struct files f = leave_unsent(0);
     (void)state;
     kill_client();
     w.region.boot++;
     start_client(false, 0);
-    assert_int_equal(sync_file(0), OK);
-    assert_int_equal(w.kept, 3);
-    assert_int_equal(w.reason, ERR_UNSURE);
-    expect_text(f.dir, "one", "a");
+    assert_int_equal(call((struct fs_op){.code = FS_GETATTR, .ino = f.one}), OK);
+    expect_all_made(f);
 }
 
 static void without_room_a_change_is_written_through(void **state)
@@ -226,7 +224,13 @@ static void nor_after_an_unlock_under_a_delegation(void **state)
 {
     const struct files f = leave_unsent(9);
     (void)state;
-    assert_int_equal(call(locking(f.one, LOCK_NONE)), OK);
+    start_call(locking(f.one, LOCK_NONE));
+    for (uint32_t i = 0; other(locking(f.one, LOCK_EXCLUSIVE)).err != OK; i++)
+        assert_true(i < 2000 && !w.done);
+    w.mute = w.deaf = false;
+    for (uint32_t i = 0; !w.done; i++, step(NULL))
+        assert_true(i < 2000);
+    assert_int_not_equal(w.request.err, OK);
     expect_fenced(f);
 }
 
@@ -288,7 +292,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_session_is_resumed_whole_before_its_first_use),
         TEST(the_next_mount_sends_the_changes_and_frees_the_locks),
-        TEST(after_a_reboot_changes_are_kept_and_not_sent),
+        TEST(after_a_reboot_each_change_is_made_once),
         TEST(without_room_a_change_is_written_through),
         TEST(a_large_write_is_journaled_and_sent_from_its_buffer),
         TEST(readers_and_other_names_cost_no_change_and_no_lock),
