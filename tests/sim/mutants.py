@@ -19,6 +19,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor, as_completed
 
+import planted
 from catcher import Trouble, catchers_of
 from search import Note, Search, read_notes, write_notes
 
@@ -485,6 +486,7 @@ CAST = (
     'cast_undecided_skipped',
     'cast_life_ignored',
 )
+ONLY.update({name: 'search' for name in planted.planted()})  # make planted, unless a table names another catcher
 ONLY.update({name: 'sim' for name in CAST})
 ONLY.update({name: 'primary' for name in PRIMARY})
 ONLY.update({name: 'manager' for name in BY_HAND})

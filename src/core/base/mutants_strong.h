@@ -9,6 +9,16 @@
 #include "core/base/mutants_timeline.h"
 
 #define MUTANT_TABLE_STRONG(X)                                                                     \
+    X(lease_counts_from_answer, "a primary counts its lease from when a heartbeat's answer came")  \
+    X(client_counts_from_answer, "a client counts its lease from when the answer came")            \
+    X(back_before_replay, "others go on before a returned client's changes are made")              \
+    X(silent_client_keeps_epoch, "a silent client's leases are dropped within their epoch")        \
+    X(unsure_proposal_dropped, "a proposed view with an unknown outcome counts as refused")        \
+    X(sync_covers_later_records, "records that came during a sync count as durable")               \
+    X(transfer_keeps_cursor, "a state transfer begins at the key where the last one ended")        \
+    X(diverged_member_stays, "a member that has diverged is not removed from the view")            \
+    X(proposal_not_repeated, "a proposed view with an unknown outcome is not sent again")          \
+    X(failed_hand_over_lasts, "a primary goes on yielding after its hand-over has failed")         \
     X(later_stamp_acknowledges,                                                                    \
       "a diverged member's later timestamp counts as an acknowledgement")                          \
     X(hand_over_drops_inherited, "a primary hands over while inherited leases last")               \

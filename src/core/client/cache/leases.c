@@ -31,6 +31,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/base/mutants_strong.h"
 #include "core/client/remote_private.h"
 #include "core/fs/dir.h"
 #include "core/fs/snapshots.h"
@@ -286,7 +287,8 @@ void leases_promised(struct remote *remote, const struct message_lease *lease, u
         take_epoch(remote, lease->epoch);
     round_trip_sample(&leases->round_trip, remote_now(remote) - sent_ns);
     if (lease->left_ns && grantor_may_promise(remote) && sent_ns + lease->left_ns > leases->until)
-        leases->until = sent_ns + lease->left_ns;
+        leases->until =
+            (MUTANT(client_counts_from_answer) ? remote_now(remote) : sent_ns) + lease->left_ns;
 }
 
 /* It may have written anything that it may. */

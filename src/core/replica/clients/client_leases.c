@@ -677,7 +677,8 @@ static void forget(struct clients *c, struct session *session)
     barriers_lose(c, session);
     grants_drop_all(&c->leases.grants, session);
     INVARIANT(now_ns(c) >= session->promised_until); /* H1: nobody will wait for it */
-    session->epoch++;
+    if (!session->passed_over || !MUTANT(silent_client_keeps_epoch))
+        session->epoch++;
     session->crowded = session->passed_over = session->outdated = false;
 }
 

@@ -39,6 +39,7 @@
  */
 #include <inttypes.h>
 
+#include "core/base/mutants_strong.h"
 #include "core/chunk/reader.h"
 #include "core/replica/clients/private.h"
 
@@ -212,7 +213,7 @@ bool write_back_misses(const struct call *call, uint64_t ino)
 static void look_whether_back(struct clients *c, struct session *session)
 {
     struct write_back *w = &session->write_back;
-    if (w->presence == PRESENT || !w->back || w->turn <= w->last)
+    if (w->presence == PRESENT || !w->back || (w->turn <= w->last && !MUTANT(back_before_replay)))
         return;
     write_back_set_presence(c, session, PRESENT);
     if (c->away_count == 0)

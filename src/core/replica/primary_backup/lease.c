@@ -98,7 +98,7 @@ void lease_heard(struct primary *p, uint32_t from, const struct message *m)
     peer->lost = 0;
     if (m->position.sent_ns > peer->lease && m->position.sent_ns >= p->reign_began &&
         m->position.sent_ns <= now)
-        peer->lease = m->position.sent_ns;
+        peer->lease = MUTANT(lease_counts_from_answer) ? now : m->position.sent_ns;
     if (m->position.clock_ns) {
         peer->clock = m->position.clock_ns;
         peer->clock_at = now;

@@ -153,7 +153,7 @@ static void synced(struct store_sync *sync, enum err err)
     }
     if (!p->votes) /* where replicas vote, a slow disk is never taken for a failed one */
         delays_note(&p->detector.delays, p->sync_began + p->timing.heartbeat, now_ns(p));
-    p->durable = p->sync_stamp;
+    p->durable = MUTANT(sync_covers_later_records) ? store_last_stamp(p->store) : p->sync_stamp;
     while (p->own_unacked && !stamp_less(p->durable, p->own_unacked->stamp))
         p->own_unacked = p->own_unacked->next;
     if (p->part == PART_PRIMARY)

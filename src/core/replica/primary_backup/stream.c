@@ -438,7 +438,8 @@ static void diverged(struct primary *p, struct peer *peer)
     if (!peer->member)
         return;
     MARK(member_diverged);
-    p->agreement->diverged(p, peer);
+    if (!MUTANT(diverged_member_stays))
+        p->agreement->diverged(p, peer);
 }
 
 void stream_told(struct primary *p, struct peer *peer, const struct message *m)

@@ -311,7 +311,8 @@ static void change_done(struct registry_change *change)
     } else if (change->err == ERR_CONFLICT) {
         MARK(proposal_lost);
         read_view(p); /* a later view stands, or soon will be seen to */
-    } else if (change->err == ERR_REGISTRY && !p->proposal.unsure) {
+    } else if ((change->err == ERR_REGISTRY && !p->proposal.unsure) ||
+               MUTANT(unsure_proposal_dropped)) {
         p->proposal.active = false; /* it certainly did not happen */
         p->group.yielded = p->export.stage == EXPORT_FROZEN;
         view_members(p);
@@ -411,7 +412,7 @@ void view_tick(struct primary *p)
     if (p->proposal.sending || p->proposal.reading ||
         (now_ns(p) < p->proposal.next_try && !overtaken))
         return;
-    if (p->proposal.active)
+    if (p->proposal.active && !(p->proposal.unsure && MUTANT(proposal_not_repeated)))
         send_proposal(p); /* the same again: whichever wins, the revision moves on */
     else if (!p->view_read || (p->revision == 0 && p->group.view.number))
         read_view(p);
@@ -631,7 +632,8 @@ void resign(struct primary *p)
 static void handed(struct primary *p, enum err err)
 {
     void (*done)(void *ctx, enum err err) = p->handing.done;
-    p->group.yields = p->group.yielded = false;
+    p->group.yields = p->part == PART_PRIMARY && MUTANT(failed_hand_over_lasts);
+    p->group.yielded = false;
     planned_move_end(p->clients);
     p->handing.done = NULL;
     if (done)

@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "core/base/grow.h"
+#include "core/base/mutants_strong.h"
 #include "core/replica/repair/private.h"
 #include "core/store/elsewhere.h"
 #include "core/store/versions.h"
@@ -103,7 +104,8 @@ void copy_snapshot(struct repair *r, uint32_t from, const struct message *m)
     copy->active = true;
     copy->at = m->snapshot.at;
     copy->donor = from;
-    copy->leaf_from = (struct object_key){0};
+    if (!MUTANT(transfer_keeps_cursor))
+        copy->leaf_from = (struct object_key){0};
     copy->objects = copy->bytes = 0;
     copy->left_out = copy->lacked = m->snapshot.left_out;
     copy->began = now_ns(r);
