@@ -306,6 +306,7 @@ BY_HAND = (
     'candidate_holds_primary',
     'outdated_home_stays_alone',
     'fenced_supplies_records',
+    'flush_outlives_fence',
     'replaced_primary_reads_on',
     'sync_not_waited_for',
     'nothing_forgotten',

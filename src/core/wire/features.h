@@ -35,6 +35,7 @@ enum wire_scope {
     X(BASE, WIRE_OLDEST, PEER, "is not supported")                                   \
     X(INHERITED_LEASES, 7, PEER, "does not report the leases that it has inherited") \
     X(BARRIERS, 7, PEER, "cannot flush its clients for another site")                \
+    X(FLUSH_LIVES, 7, PEER, "does not say which request a flush answers")            \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

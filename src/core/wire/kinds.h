@@ -359,7 +359,7 @@ struct message_flush {
     bool gapless;      /* FLUSHED: it has sent all that the candidate lacks */
     bool pre_vote;
     uint64_t newest_view; /* voting: that of `last`; in a refusal, the one that it has promised */
-    uint64_t life;        /* of a voter's store */
+    uint64_t life;        /* of a voter's store; else the candidate's, which FLUSHED repeats */
     uint64_t leases_ns;   /* so long client leases may last, for all that a voter knows */
     struct message_seen position; /* of `last`, if the candidate has forgotten */
 };

@@ -123,6 +123,36 @@ static void fenced_member_gives_no_records_of_an_earlier_term(void **state)
     assert_int_equal(manager_got(m, 2, MESSAGE_FLUSHED)->err, ERR_FORKED);
 }
 
+static void answer_flush(struct manager *m, uint64_t life)
+{
+    manager_give(m, 3,
+                 &(struct message){
+                     .kind = MESSAGE_FLUSHED,
+                     .version = WIRE_CURRENT,
+                     .flush = {.gapless = true, .life = life, .last = store_last_stamp(m->store)}});
+}
+
+/* M9 of durability.c */
+static void fenced_candidate_asks_the_members_again(void **state)
+{
+    struct manager *m = *state;
+    const uint64_t number = m->view.number + 1;
+    m->alive[2] = false;
+    m->away = true;
+    manager_view(m, number, 2, BOTH | 1u << 3);
+    manager_pass(m, FAILOVER * 3 / 4);
+    const uint64_t life = manager_got(m, 3, MESSAGE_FLUSH)->flush.life;
+    answer_flush(m, life);
+    manager_incarnation(m, FENCE_CLONE);
+    answer_flush(m, life); /* it was on its way */
+    m->away = false;
+    manager_pass(m, FAILOVER / 2);
+    assert_int_equal(m->view.number, number);
+    answer_flush(m, manager_got(m, 3, MESSAGE_FLUSH)->flush.life);
+    manager_pass(m, HEARTBEAT);
+    assert_int_equal(m->view.primary, SELF);
+}
+
 static bool answers_a_read(struct manager *m, uint64_t serial)
 {
     const struct asked read = {.serial = serial, .op = {.code = FS_GETATTR, .ino = FS_ROOT_INO}};
@@ -259,6 +289,7 @@ int view_change_run(void)
         TEST(later_timestamp_ends_no_fence),
         TEST(fenced_member_gives_no_records_of_an_earlier_term),
         TEST(primary_of_too_few_reads_only_with_the_registry),
+        TEST(fenced_candidate_asks_the_members_again),
         TEST(hand_over_waits_for_inherited_leases),
         TEST(overtaken_hand_over_ends_no_leases),
         TEST(restarted_primary_resigns_with_its_earlier_leases),

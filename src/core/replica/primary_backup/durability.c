@@ -32,6 +32,8 @@
  *       waits for every member: an absent one may know a later view. A member without a whole
  *       store, or with a forked log (FC7), can never take part. So its answer suffices once the
  *       node has verified the registry.
+ *   M9  A member's answer to a flush counts only for the life of the candidate that asked. Before
+ *       a fence, the view may have gone on with a clone in the candidate's place.
  *
  * With `answered` a life has number 0 and nothing is forgotten, except by M7 and M8.
  *
@@ -113,6 +115,11 @@ void durability_forget(struct primary *p)
     while (p->durability.life == 0 || p->durability.life == former)
         p->durability.life = p->env->ops->random(p->env);
     p->durability.forgot = true;
+}
+
+bool durability_trusts_flush(const struct primary *p, const struct message *m)
+{
+    return m->flush.life == p->durability.life || !wire_has(m->version, WIRE_FEATURE_FLUSH_LIVES);
 }
 
 void durability_doubt(struct primary *p)

@@ -39,6 +39,8 @@ struct stamp durability_held(const struct primary *p, const struct peer *peer);
 bool durability_has_all(const struct primary *p, const struct peer *peer);
 struct stamp durability_held_here(const struct primary *p);
 /* Begins a new life, which may lack what this node has acknowledged. */
+/* M9, for FLUSHED. */
+bool durability_trusts_flush(const struct primary *p, const struct message *m);
 void durability_forget(struct primary *p);
 /* M8 */
 void durability_doubt(struct primary *p);

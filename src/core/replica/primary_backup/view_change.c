@@ -213,6 +213,8 @@ static void fenced(struct primary *p)
         durability_forget(p);
     if (p->part == PART_CANDIDATE || appointed)
         p->proposal.active = false; /* if it was accepted, L6 applies as after a restart */
+    for (uint32_t i = 0; i < p->peer_count && !MUTANT(flush_outlives_fence); i++)
+        p->peers[i].flushed = false; /* M9 */
     if (appointed) {
         become_follower(p, true);
         candidate_begin(p);
@@ -424,6 +426,7 @@ static void ask_flush(struct primary *p)
 {
     struct message m = message_new(&p->group, MESSAGE_FLUSH);
     m.flush.last = store_last_stamp(p->store);
+    m.flush.life = p->durability.life;
     m.flush.forgot = p->durability.forgot;
     m.flush.fenced = p->durability.fenced;
     if (m.flush.forgot)
@@ -571,6 +574,7 @@ void candidate_flush(struct primary *p, uint32_t from, const struct message *m)
         return;
     p->frozen_until = now + p->timing.suspect;
     struct message answer = message_new(&p->group, MESSAGE_FLUSHED);
+    answer.flush.life = m->flush.life;
     answer.flush.forgot = p->durability.forgot;
     answer.flush.fenced = p->durability.fenced;
     send_behind(p, from, m->flush.last, &answer.flush.gapless);
@@ -586,7 +590,7 @@ void candidate_flushed(struct primary *p, uint32_t from, const struct message *m
     if (p->part != PART_CANDIDATE || m->number != p->group.view.number || !peer)
         return;
     peer->is_unfit = m->err == ERR_NOENT || m->err == ERR_FORKED;
-    if (m->err)
+    if (m->err || !durability_trusts_flush(p, m))
         return;
     if (fence_has_forked(p, &m->flush) && !p->proposal.active) {
         stand_back(p, "this replica's records are of another history than those of the view");
