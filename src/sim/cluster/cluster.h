@@ -61,6 +61,7 @@ struct cluster_node {
     bool retires;        /* an orderly end is the replica's; the process stays */
     bool disposed;       /* its guard has let the replica go */
     uint32_t registry_fault, registry_cut; /* bits: 1: the way there, 2: back */
+    bool registry_held;                    /* the fault registry-delay */
     uint64_t last_orphan;                  /* that the final inspection has found here; or 0 */
     struct hoard_net hoard_net;
     struct cluster_rot rot;

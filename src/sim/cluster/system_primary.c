@@ -626,6 +626,7 @@ static void fault(struct system *system, enum fault_kind kind, uint32_t number, 
         registry_fault(node, kind, begins, strength);
         break;
     case FAULT_REGISTRY_DELAY:
+        node->registry_held = begins;
         sim_registry_hold(cluster->registry, node->number, begins);
         break;
     case FAULT_DISCONNECT:

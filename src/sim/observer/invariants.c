@@ -196,7 +196,8 @@ void check_all(struct observer *o)
     EACH_REPLICA (o, r) {
         if (r->probe.serves)
             check_serving(o, r, &serving);
-        if (judges_members(o) && r->env && !r->excused && !holds(o, r->durable, o->acknowledged) &&
+        const uint32_t stored = r->env ? r->durable : r->last; /* at most, if it is down */
+        if (judges_members(o) && !r->excused && !holds(o, stored, o->acknowledged) &&
             view_has(&o->view, r->number))
             BROKEN(o, "OV1: node %u is a member, but lacks acknowledged records", r->index);
     }

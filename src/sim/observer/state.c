@@ -60,10 +60,15 @@ static uint64_t with_surroundings(const struct observer *o, const struct observe
                                   uint64_t state)
 {
     const struct observed *primary = replica_of(o, o->view.primary);
-    const bool flags[] = {r->probe.stopping, r->env && r->probe.view + 1 < o->view.number,
-                          o->view.count < o->cluster->contract.least,
-                          primary && primary->probe.part == PART_PRIMARY,
-                          primary && primary->env && earlier_holder(o, primary)};
+    const struct cluster_node *node = &o->cluster->nodes[r->index];
+    const bool flags[] = {
+        r->probe.stopping,
+        r->probe.proposal != PROPOSAL_NONE && r->probe.proposed.count > o->view.count,
+        r->probe.proposal != PROPOSAL_NONE && (node->registry_cut || node->registry_held),
+        r->env && r->probe.view + 1 < o->view.number,
+        o->view.count < o->cluster->contract.least,
+        primary && primary->probe.part == PART_PRIMARY,
+        primary && primary->env && earlier_holder(o, primary)};
     return with_flags(state, flags, sizeof flags / sizeof *flags);
 }
 

@@ -73,6 +73,8 @@ static struct planner planner_for(struct scenario *scenario, struct chance *chan
     struct planner p = {.scenario = scenario, .chance = chance, .failover_ns = USUAL_NS};
     if (scenario_has_contract(scenario) && scenario_legal_contract(scenario).failover_ns)
         p.failover_ns = scenario_legal_contract(scenario).failover_ns;
+    if (one_in(chance, 6)) /* sessions have longer timeouts than views */
+        p.failover_ns *= 3;
     while (scenario->fault_count && !p.total)
         for (uint32_t i = 0; i < scenario->fault_count; i++) {
             const enum fault_kind kind = scenario->faults[i].kind;
