@@ -144,7 +144,8 @@ static void say_kernel_cache(struct speaker *s, const struct contract *c)
         say(s, "The kernel caches directories, and files that are opened read-only, once they have "
                "not changed for 2s (page-cache = on). No call that begins after a change sees an "
                "older state because of that. A read that overlaps a change can mix both versions, "
-               "or contain zeros; splice and sendfile can lag briefly, like mappings.");
+               "and before Linux 6.6 contain zeros; splice and sendfile can lag briefly, like "
+               "mappings.");
     else if (!contract_pages_obstacle(c))
         say(s,
             "The kernel caches neither the contents of files nor listings (page-cache = off), so "
