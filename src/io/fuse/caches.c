@@ -115,8 +115,12 @@ static bool start_job(struct kernel_cache *cache, struct kernel_job *job)
     if (start_notifier(mount_of(cache)) != 0)
         return false;
     struct notification *notification = allocated(malloc(sizeof *notification));
-    *notification = (struct notification){
-        {.task = tasks[job->task], .ino = job->ino, .names = job->names, .done = notified}, job};
+    *notification = (struct notification){{.task = tasks[job->task],
+                                           .lane = job->lane,
+                                           .ino = job->ino,
+                                           .names = job->names,
+                                           .done = notified},
+                                          job};
     notifier_run(mount_of(cache)->notifier, &notification->sent);
     return true;
 }

@@ -24,6 +24,8 @@
 #include "io/fuse/notifier_process.h"
 #include "io/fuse/private.h"
 
+#define COMMON_SLOTS (NOTIFIER_SLOTS - 2)
+
 /* The connection to one process. */
 struct channel {
     uv_poll_t poll; /* first */
@@ -85,15 +87,25 @@ static void disconnect(struct notifier *notifier, int error)
     }
 }
 
+static struct notifier_job *next_for(const struct notifier *notifier, uint32_t slot)
+{
+    const uint32_t lane = slot < COMMON_SLOTS ? 0 : slot - COMMON_SLOTS + 1;
+    struct notifier_job *job = STAILQ_FIRST(&notifier->queue);
+    while (job && job->lane != lane)
+        job = STAILQ_NEXT(job, link);
+    return job;
+}
+
 /* NF1. If the process is gone, the channel says so next. */
 static void fill_slots(struct notifier *notifier)
 {
     INVARIANT(notifier->channel != NULL);
     for (uint32_t slot = 0; slot < NOTIFIER_SLOTS && !STAILQ_EMPTY(&notifier->queue); slot++) {
-        if (notifier->slots[slot])
+        struct notifier_job *job = notifier->slots[slot] ? NULL : next_for(notifier, slot);
+        if (!job)
             continue;
-        struct notifier_job *job = notifier->slots[slot] = STAILQ_FIRST(&notifier->queue);
-        STAILQ_REMOVE_HEAD(&notifier->queue, link);
+        notifier->slots[slot] = job;
+        STAILQ_REMOVE(&notifier->queue, job, notifier_job, link);
         struct notifier_message message = {
             .ino = job->ino, .task = job->task, .slot = slot, .length = (uint32_t)job->names.len};
         struct iovec parts[2] = {{&message, sizeof message},

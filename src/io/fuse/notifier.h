@@ -35,6 +35,7 @@ enum notifier_task {
 /* The caller's, until `done` runs. */
 struct notifier_job {
     enum notifier_task task;
+    uint32_t lane; /* 0: any of the common slots; 1, 2: a slot that is kept for such jobs */
     uint64_t ino;
     struct bytes names;                     /* of the last two tasks: each ends with a NUL */
     void (*done)(struct notifier_job *job); /* once, on the loop, never within notifier_run */

@@ -11,7 +11,7 @@
 #include "io/fuse/notifier.h"
 
 /* Jobs at once: one slow file does not delay the others. A slot's number is one digit. */
-#define NOTIFIER_SLOTS 4u
+#define NOTIFIER_SLOTS 6u
 
 /* A job, and then its result. Both processes run the same program. */
 struct notifier_message {

@@ -17,6 +17,8 @@
  *        begins later has to drop the locked pages first.
  *   FI3  The kernel takes no size from the notifier during an own truncation, so the reply to that
  *        is not held meanwhile.
+ *   FI4  Any number of the notifier's other jobs may wait for the locked pages, so peeks and shrinks
+ *        each have a lane of their own. The bound does not depend on the notifier.
  */
 #include "core/client/kernel/rounds.h"
 
@@ -79,8 +81,11 @@ static void shrink(struct cached_file *file)
     struct kernel_job *job = &file->fills.shrink;
     if (job->done)
         return;
-    *job = (struct kernel_job){
-        .task = KERNEL_LOOK, .ino = file->ino, .target = shrink_target, .done = shrunk};
+    *job = (struct kernel_job){.task = KERNEL_LOOK,
+                               .lane = KERNEL_LANE_SHRINK,
+                               .ino = file->ino,
+                               .target = shrink_target,
+                               .done = shrunk};
     begin_work(file);
     if (!file->cache->ops->start_job(file->cache, job))
         shrunk(job);
@@ -104,11 +109,29 @@ static void release_fills(struct short_fills *fills, uint64_t size)
     }
 }
 
+static void bound_passed(struct env_timer *timer)
+{
+    struct cached_file *file = OWNER(timer, struct cached_file, fills.bound);
+    file->cache->env->ops->timer_stop(file->cache->env, timer);
+    held_note(&file->fills.held);
+    release_fills(&file->fills, 0);
+}
+
+static void stop_peeking(struct cached_file *file)
+{
+    file->cache->env->ops->timer_stop(file->cache->env, &file->fills.bound);
+    file->fills.peeking = false;
+    end_work(file);
+}
+
 static void pause_over(struct env_timer *timer)
 {
     struct cached_file *file = OWNER(timer, struct cached_file, fills.pause);
     file->cache->env->ops->timer_stop(file->cache->env, timer);
-    peek(file);
+    if (smallest_held(&file->fills))
+        peek(file);
+    else
+        stop_peeking(file);
 }
 
 static void peeked(struct kernel_job *job)
@@ -116,7 +139,7 @@ static void peeked(struct kernel_job *job)
     struct cached_file *file = OWNER(job, struct cached_file, fills.peek);
     struct short_fills *fills = &file->fills;
     struct env *env = file->cache->env;
-    if (job->outcome == KERNEL_FAILED || now_ns(file->cache) >= fills->until_ns) {
+    if (job->outcome == KERNEL_FAILED) {
         release_fills(fills, 0);
     } else if (job->outcome == KERNEL_DONE && fills->peek_counts) {
         fills->kernel_size = job->size;
@@ -124,8 +147,7 @@ static void peeked(struct kernel_job *job)
     }
     const struct fs_attr *target = smallest_held(fills);
     if (!target) {
-        fills->until_ns = 0;
-        end_work(file);
+        stop_peeking(file);
         return;
     }
     if (target->size < fills->kernel_size) {
@@ -152,6 +174,7 @@ static void peek(struct cached_file *file)
     held_note(&file->fills.held);
     INVARIANT(file->fills.held.noted != NULL);
     *job = (struct kernel_job){.task = KERNEL_LOOK,
+                               .lane = KERNEL_LANE_PEEK,
                                .ino = file->ino,
                                .target = peek_target,
                                .done = peeked,
@@ -163,11 +186,16 @@ static void peek(struct cached_file *file)
 void fills_hold(struct cached_file *file, struct kernel_call *call)
 {
     struct short_fills *fills = &file->fills;
+    struct env *env = file->cache->env;
+    if (!smallest_held(fills)) {
+        fills->bound.fire = bound_passed;
+        env->ops->timer_start(env, &fills->bound, BOUND_NS);
+    }
     call->next = fills->held.waiting;
     fills->held.waiting = call;
-    if (fills->until_ns)
+    if (fills->peeking)
         return;
-    fills->until_ns = now_ns(file->cache) + BOUND_NS;
+    fills->peeking = true;
     fills->kernel_size = fills->doubled = 0;
     begin_work(file);
     peek(file);

@@ -20,6 +20,9 @@ enum kernel_task {
     KERNEL_UNHASH, /* drops them, which also detaches mounts */
 };
 
+/* A job never waits for those of another lane to end: fills.c, FI4. */
+enum kernel_lane { KERNEL_LANE_COMMON, KERNEL_LANE_SHRINK, KERNEL_LANE_PEEK };
+
 enum kernel_outcome {
     KERNEL_DONE,
     KERNEL_INTERRUPTED, /* the notifier was killed; another try may succeed */
@@ -29,6 +32,7 @@ enum kernel_outcome {
 /* Work for the notifier. It may wait for any lock in the kernel, and so for a reply. */
 struct kernel_job {
     enum kernel_task task;
+    enum kernel_lane lane;
     uint64_t ino;
     struct bytes names; /* of the last two tasks: each ends with a NUL */
     const struct fs_attr *(*target)(struct kernel_job *job); /* private to kernel_look */

@@ -19,11 +19,10 @@ struct held {
 /* fills.c */
 struct short_fills {
     struct held held;     /* `noted`: the present peek began after them */
-    uint64_t until_ns;    /* they are held so long at most; 0: there are none */
     uint64_t kernel_size; /* by the last peek that counted */
     struct kernel_job peek, shrink;
-    bool peek_counts;
-    struct env_timer pause;
+    bool peeking, peek_counts;
+    struct env_timer pause, bound;
     uint32_t doubled; /* the pause, so many times */
     uint32_t work;    /* peeking, and a shrink: meanwhile the file stays */
 };
