@@ -11,7 +11,7 @@
  *   SU4  Of two histories that both have changes of their own, the loser is preserved.
  *   SU5  A fenced replica can form no further view alone. So it replaces a view only to save a
  *        committed record, and the volume then waits for an administrator.
- *   SU6  A replica replaces a view only with all its records on its disk. It is the only member then.
+ *   SU6  A replica replaces a view only with all its records on its disk: it is alone in the next.
  */
 #ifndef PACTFS_REPLICA_SUCCESSION_H
 #define PACTFS_REPLICA_SUCCESSION_H

@@ -22,12 +22,12 @@ const char *absence_refuses(const struct scenario *scenario)
     const bool kills =
         scenario_fault_kinds(scenario) & (FAULT_BIT(CLIENT_KILL) | FAULT_BIT(CLIENT_DEATH));
     bool plain = agents_mount(scenario) && contract.share == SHARE_UNIX && !contract.apart &&
-                 scenario->workload != WORKLOAD_LOCKS;
+                 contract.data != DATA_CHUNKS && scenario->workload != WORKLOAD_LOCKS;
     for (size_t i = 0; i < sizeof obstacles / sizeof *obstacles; i++)
         plain = plain && !scenario_option_number(scenario, obstacles[i], 0);
     return !kills || plain
                ? NULL
-               : "client-kill and client-death need share = unix and offline = no, a "
+               : "client-kill and client-death need share = unix, data = log and offline = no, a "
                  "workload without transactions and locks, and none of the options "
                  "look-back-ms, limits-ms, appenders, sharing, no-journal, watchers-ms, "
                  "lock-files-ms and barriers-ms";

@@ -56,7 +56,7 @@ static void note_triggers(struct observer *o, const struct observed *was, const 
 static bool has_granted(const struct observer *o, const struct observed *r)
 {
     for (uint32_t i = 0; i < o->cluster->agent_count; i++)
-        if (o->leases[i].grantor == r->number && lease_lasts(o, i))
+        if (o->leases[i].grantor.node == r->number && lease_lasts(o, i))
             return true;
     return false;
 }
@@ -177,10 +177,14 @@ void observer_client_heard(struct observer *o, const struct cluster_agent *agent
         return;
     const uint32_t index = (uint32_t)(agent - o->cluster->agents);
     const uint64_t until = remote_promised_until(agent->stack.remote);
-    if (until <= o->leases[index].until || !m->number)
+    struct observed_lease *lease = &o->leases[index];
+    if (m->number >= lease->newest.view) /* a reply may take effect only with a later message */
+        lease->newest = (struct observed_grantor){from, m->number};
+    if (until <= lease->until)
         return;
-    o->leases[index] = (struct observed_lease){
-        .until = until, .view = m->number, .at_ns = sim_now(o->run->sim), .grantor = from};
+    lease->until = until;
+    lease->at_ns = sim_now(o->run->sim);
+    lease->grantor = lease->newest;
     run_trigger(o->run, TRIGGER_LEASE, index);
 }
 
@@ -190,7 +194,7 @@ void observer_client_read(struct observer *o, const struct cluster_agent *agent)
     if (!o)
         return;
     const uint32_t index = (uint32_t)(agent - o->cluster->agents);
-    const struct observed *grantor = replica_of(o, o->leases[index].grantor);
+    const struct observed *grantor = replica_of(o, o->leases[index].grantor.node);
     count_if(o, grantor && grantor->probe.part != PART_PRIMARY && lease_lasts(o, index),
              SITUATION_READ_AFTER_GRANTOR);
 }

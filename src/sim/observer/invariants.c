@@ -16,7 +16,7 @@
  *        fence ends only when the replica holds all acknowledged records.
  *   OV8  A replica is overwritten only if another holds the acknowledged records.
  *   OV9  A primary accepts changes within RECOVERY times `failover` after the last fault.
- *   OV10 Only the primary of the view before tells a new primary that all earlier leases have ended.
+ *   OV10 Only the primary of the view before tells a new one that all earlier leases have ended.
  *
  * Where replicas vote there is no such view, and a deposed primary learns that only when it asks
  * for confirmation. Only OV3's chain, OV5, OV6 and OV9 apply there. With `durable = on-fsync`, a

@@ -42,9 +42,10 @@ const struct cluster_agent *earlier_holder(const struct observer *o, const struc
 {
     for (uint32_t i = 0; i < o->cluster->agent_count; i++) {
         const struct observed_lease *lease = &o->leases[i];
-        const bool is_earlier = r->probe.part == PART_PRIMARY ? lease->view < r->probe.reign_from
-                                                              : lease->at_ns < r->since_ns;
-        if (lease->grantor && is_earlier && lease_lasts(o, i))
+        const bool is_earlier = r->probe.part == PART_PRIMARY
+                                    ? lease->grantor.view < r->probe.reign_from
+                                    : lease->at_ns < r->since_ns;
+        if (lease->grantor.node && is_earlier && lease_lasts(o, i))
             return &o->cluster->agents[i];
     }
     return NULL;

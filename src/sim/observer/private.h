@@ -28,9 +28,12 @@ struct observed {
 };
 
 struct observed_lease {
-    uint64_t until;       /* on the client's clock */
-    uint64_t view, at_ns; /* of its last renewal */
-    uint32_t grantor;
+    uint64_t until; /* on the client's clock */
+    uint64_t at_ns; /* of its last renewal */
+    struct observed_grantor {
+        uint32_t node;
+        uint64_t view;
+    } grantor, newest; /* newest: of all messages so far */
 };
 
 struct observer {

@@ -10,7 +10,7 @@
 #include "core/base/hash_table.h"
 #include "core/base/stamp.h"
 
-/* Records are numbered from 1. The root stands for all that was written before the observer began. */
+/* Records are numbered from 1. The root stands for all that the observer has not seen. */
 #define RECORD_UNKNOWN 0u
 #define RECORD_ROOT    1u
 

@@ -18,7 +18,7 @@
 #define STRIKES_MAX    32u
 #define STRIKE_WAIT_NS UINT64_C(2500000000)
 
-/* X(code, word). The event's subject is the node, or for `lease` the client, at which it happens. */
+/* X(code, word). An event's subject is the node, or for `lease` the client, where it happens. */
 #define TRIGGER_TABLE(X)                                                                      \
     X(RECORD, "record")       /* a primary has written a record */                            \
     X(COMMIT, "commit")       /* and has found it committed */                                \

@@ -19,7 +19,7 @@
 #define ADDED_MOST  3u /* strikes, when a run is continued */
 #define WEIGHT_ELSE 1u
 
-/* How often each kind strikes. Crashes and partitions drive the protocols; the others disturb them. */
+/* How often each kind strikes. Crashes and partitions drive the protocols; others disturb them. */
 static const uint8_t weights[FAULT_KIND_COUNT] = {
     [FAULT_KILL] = 10,         [FAULT_POWER_CUT] = 8,       [FAULT_SILENT] = 8,
     [FAULT_HAND_OVER] = 8,     [FAULT_RESTART] = 7,         [FAULT_PAUSE] = 6,

@@ -136,8 +136,8 @@ static uint64_t keep(struct fault_search *search, const struct search_run *run,
     return search->serial;
 }
 
-/* Sometimes a way that is no shorter is taken as well, because runs also differ in what the abstract
- * state leaves out. */
+/* Sometimes a way that is no shorter is taken as well, because runs also differ in what the
+ * abstract state leaves out. */
 static bool is_better(struct fault_search *search, const struct known_state *known,
                       const struct reached *reached)
 {

@@ -5,8 +5,8 @@
  * A run is a seed and a list of strikes (sim/scenario/strike.h). The search remembers, for each
  * abstract state, one run that has reached it, and when. Most new runs return to a rarely seen
  * state by repeating such a run up to that moment, and go on with other strikes. So a fault that
- * needs five rare steps costs about the sum of their odds, and not the product (Ecoffet et al. 2021,
- * "First return, then explore").
+ * needs five rare steps costs about the sum of their odds, and not the product (Ecoffet et al.
+ * 2021, "First return, then explore").
  *
  * A *subject* is a scenario whose lines of faults name the kinds that may strike. The search varies
  * its clients, shares, length and some options, and keeps its contract, workload and checks.

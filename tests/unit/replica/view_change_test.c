@@ -177,7 +177,7 @@ static void primary_of_too_few_reads_only_with_the_registry(void **state)
     assert_true(answers_a_read(m, 2));
 }
 
-/* --- leases: H7 of clients/client_leases.c --- */
+/* --- leases: HI1 of clients/client_leases.c --- */
 
 static void hand_over_waits_for_inherited_leases(void **state)
 {

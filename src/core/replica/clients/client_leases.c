@@ -25,7 +25,7 @@
  *   H5  Nobody gets a lease on an inode that a parked change writes.
  *   H6  What is supplied was the newest when the lease on it was given: both in one turn of the
  *       loop, that of the commit.
- *   H7  A replica answers for what it has inherited as for its own promises. A successor waits
+ *   HI1 A replica answers for what it has inherited as for its own promises. A successor waits
  *       less than the longest lease only on its direct predecessor's clients_leased_until, so no
  *       chain of restarts, hand-overs and resignations shortens a promise.
  *   HE1 An answer that waited while its session's epoch ended supplies nothing. The leases that
@@ -634,7 +634,7 @@ uint64_t clients_granted_until(const struct clients *c)
     return c->leases.until;
 }
 
-/* H7 */
+/* HI1 */
 uint64_t clients_leased_until(const struct clients *c)
 {
     const bool forgets =
@@ -648,7 +648,7 @@ bool clients_owe_leases(const struct clients *c)
     return now_ns(c) < client_leases_owed_until(&c->leases);
 }
 
-/* H7. The predecessor's clock may be faster by a quarter. */
+/* HI1. The predecessor's clock may be faster by a quarter. */
 void clients_inherit_leases_for(struct clients *c, uint64_t left_ns)
 {
     uint64_t until = now_ns(c) + left_ns + left_ns / 4;

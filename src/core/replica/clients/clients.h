@@ -74,13 +74,13 @@ void clients_break_locks(struct clients *c, uint64_t session);
 
 /* When the last lease ends that this process has granted. */
 uint64_t clients_granted_until(const struct clients *c);
-/* The same, also of those that it has inherited (H7). It hands over after that. */
+/* The same, also of those that it has inherited (HI1). It hands over after that. */
 uint64_t clients_leased_until(const struct clients *c);
 /* Do changes wait for leases that this replica cannot recall? */
 bool clients_owe_leases(const struct clients *c);
 /* Another may have led until now, and given leases (H3). */
 void clients_inherit_leases(struct clients *c);
-/* The direct predecessor says that all leases end within `left_ns` (H7). */
+/* The direct predecessor says that all leases end within `left_ns` (HI1). */
 void clients_inherit_leases_for(struct clients *c, uint64_t left_ns);
 /* Those of all earlier primaries end exactly then, on the monotonic clock. */
 void clients_inherit_leases_until(struct clients *c, uint64_t until_ns);

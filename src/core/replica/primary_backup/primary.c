@@ -310,7 +310,7 @@ static void tick(struct env_timer *timer)
 
 /* --- what arrives --- */
 
-/* clients/client_leases.c, H7. Release 0.6 leaves out the leases that it has inherited. */
+/* clients/client_leases.c, HI1. Release 0.6 leaves out the leases that it has inherited. */
 static void shorten_leases(struct primary *p, const struct message *m, uint64_t left_ns)
 {
     if (wire_has(m->version, WIRE_FEATURE_INHERITED_LEASES))
