@@ -2,8 +2,8 @@
  *
  * cluster_places.c: replicas that come and go. One node after another shall have no replica, and
  * the one before it shall have one again. When the registry's view is without it, its copy is
- * deleted, as a node does. A multi-site replica is deleted at the moment when another has drained it
- * (core/cell/assignment.h, AS5), so the checkers miss any change that only it had.
+ * deleted, as a node does. A multi-site replica is deleted at the moment when another has drained
+ * it (core/cell/assignment.h, AS5), so the checkers miss any change that only it had.
  */
 #include <string.h>
 

@@ -17,8 +17,8 @@
  *        begins later has to drop the locked pages first.
  *   FI3  The kernel takes no size from the notifier during an own truncation, so the reply to that
  *        is not held meanwhile.
- *   FI4  Any number of the notifier's other jobs may wait for the locked pages, so peeks and shrinks
- *        each have a lane of their own. The bound does not depend on the notifier.
+ *   FI4  Any number of the notifier's other jobs may wait for the locked pages, so peeks and
+ *        shrinks each have a lane of their own. The bound does not depend on the notifier.
  */
 #include "core/client/kernel/rounds.h"
 

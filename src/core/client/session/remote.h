@@ -52,8 +52,8 @@ struct remote_options {
     bool lazy;         /* and each answers alone, and hears later what the others did */
     struct bytes seen; /* with `lazy`: as remote_seen gave it to a mount before; copied */
     /* With `lazy`: when no replica has had what was seen here for so long, it is forgotten, so that
-     * programs can go on; 0: never. That is a fork (`forked`), unless nothing has been answered yet.
-     * `forgot` hears of it first, and may be NULL. */
+     * programs can go on; 0: never. That is a fork (`forked`), unless nothing has been answered
+     * yet. `forgot` hears of it first, and may be NULL. */
     uint64_t forgets_ns;
     void (*forgot)(void *ctx);
     bool read_one;           /* reads go to `near` (0: any member) instead of the primary; with

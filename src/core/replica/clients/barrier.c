@@ -8,12 +8,12 @@
  * it goes on writing meanwhile.
  *
  * Invariants
- *   BW1  A barrier is passed when each session has had no exclusive lease at some moment since it
+ *   BX1  A barrier is passed when each session has had no exclusive lease at some moment since it
  *        began, or has answered a recall that was sent after that.
- *   BW2  It fails if a session that may have unsent changes stays silent, or is suspended or ended
+ *   BX2  It fails if a session that may have unsent changes stays silent, or is suspended or ended
  *        meanwhile. One whose grace period was over before is no obstacle: no reader waits for it.
- *   BW3  A client with a hoard may disconnect at any time, so it fails no barrier.
- *   BW4  A replica that is not open grants no lease, and makes only those changes that were
+ *   BX3  A client with a hoard may disconnect at any time, so it fails no barrier.
+ *   BX4  A replica that is not open grants no lease, and makes only those changes that were
  *        answered under exclusive leases which are still out.
  */
 #include "core/replica/clients/barrier.h"
@@ -44,7 +44,7 @@ static bool may_have_unsent(const struct session *session)
     return session->exclusive_count || session->write_back.presence != PRESENT;
 }
 
-/* BW2, BW3 */
+/* BX2, BX3 */
 void barriers_lose(struct clients *c, const struct session *session)
 {
     if (session->write_back.hoards || session->absence.evicted || !may_have_unsent(session))
@@ -95,7 +95,7 @@ enum err barrier_flush_clients(struct clients *c, struct replica_barrier *barrie
     return waits ? ERR_AGAIN : OK;
 }
 
-/* --- a replica that is to be removed: BW4 --- */
+/* --- a replica that is to be removed: BX4 --- */
 
 void barrier_admit(struct clients *c, enum admission admission)
 {

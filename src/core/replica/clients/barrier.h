@@ -34,13 +34,13 @@ struct call_barrier {
 
 /* Before a call is executed. True: it has been parked, or answered. */
 bool barrier_takes(struct call *call);
-/* OK: BW1 holds for all sessions but `asker`. AGAIN: call again later. TIMEOUT: BW2. */
+/* OK: BX1 holds for all sessions but `asker`. AGAIN: call again later. TIMEOUT: BX2. */
 enum err barrier_flush_clients(struct clients *c, struct replica_barrier *barrier, uint64_t asker);
 /* The session is about to lose its leases without its client's consent. */
 void barriers_lose(struct clients *c, const struct session *session);
 
 void barrier_admit(struct clients *c, enum admission admission);
-/* BW4. True: no client's change can be made here any more. Else call again later. */
+/* BX4. True: no client's change can be made here any more. Else call again later. */
 bool barrier_is_closed(struct clients *c);
 
 #endif
