@@ -107,6 +107,9 @@ class TwoNodes(Case):
         os.chmod(theirs / 'file', 0o6755)
         save(mine / 'file', 'changed')
         self.assertEqual(os.stat(theirs / 'file').st_mode & 0o7777, 0o755)
+        os.chmod(theirs / 'file', 0o6755)  # a transaction writes through the kernel's cache
+        self.web.run('txn', mine, '--', 'dd', 'if=/dev/zero', f'of={mine}/file', 'bs=1', 'count=1', 'conv=notrunc')
+        self.assertEqual(os.stat(theirs / 'file').st_mode & 0o7777, 0o755)
 
     def test_ways_in(self):
         admin, web, work = self.admin, self.web, self.work

@@ -164,7 +164,8 @@ enum err fs_write(struct fs_call *call)
             err = wrote;
         if (err != OK)
             return err;
-        if (!(op->flags & FS_WRITE_CACHED) || !same_size(&before, &inode))
+        if (!(op->flags & FS_WRITE_CACHED) || !same_size(&before, &inode) ||
+            before.mode != inode.mode || before.flags != inode.flags)
             inode_put(call, &inode);
     }
     call->result->length = source.bytes.len;
