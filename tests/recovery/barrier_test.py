@@ -7,7 +7,6 @@ import contextlib
 import fcntl
 import os
 import signal
-import subprocess
 import unittest
 import uuid
 

@@ -121,9 +121,10 @@ static bool parse_date(const char *text, uint64_t *ns)
     time_t seconds = written.wall - written.offset;
     if (!written.has_offset && local_moments(written.wall, &seconds) != 1 && written.has_clock)
         return false;
-    if (seconds <= 0 || (uint64_t)seconds >= UINT64_MAX / NS)
+    if (seconds <= 0)
         return false;
-    *ns = (uint64_t)seconds * NS + written.part;
+    const uint64_t latest = UINT64_MAX / NS - 1; /* in the year 2554 */
+    *ns = ((uint64_t)seconds < latest ? (uint64_t)seconds : latest) * NS + written.part;
     return true;
 }
 

@@ -507,7 +507,8 @@ static enum err compare(const struct setup_join *options, struct joining *joinin
                        : setup_differs(home, error, "which is not that of the code");
     if (err == OK && rights_depend_on_code(joining) && !has_digest(joining, home))
         err = setup_differs(home, error,
-                            "which it joined with another code. A client can join again in its own "
+                            "which it joined with another code, or under release 0.6. A client can "
+                            "join again in its own "
                             "home once the cell has revoked or deleted it");
     *joining->file = *found;
     free(found);
