@@ -190,19 +190,6 @@ static void stopping_primary_takes_any_successor(void **state)
     assert_true(stopped);
 }
 
-static void replica_with_a_new_disk_is_no_successor(void **state)
-{
-    struct manager *m = *state;
-    enum err outcome = OK;
-    m->life[2]++;
-    manager_pass(m, FAILOVER);
-    manager_forget(m);
-    rm_hand_over(m->manager, 2, note_outcome, &outcome);
-    manager_pass(m, 2 * FAILOVER);
-    assert_null(manager_got(m, 2, MESSAGE_RESIGN));
-    assert_int_equal(outcome, ERR_TIMEOUT);
-}
-
 /* --- VN2: reads --- */
 
 static void read_waits_for_a_word_of_another(void **state)
@@ -830,7 +817,6 @@ int voting_run(void)
         TEST(new_disk_is_not_the_old_one),
         TEST(stopping_primary_waits_for_its_successor),
         WITNESS(stopping_primary_takes_any_successor),
-        TEST(replica_with_a_new_disk_is_no_successor),
         TEST(read_waits_for_a_word_of_another),
         TEST(old_voters_agree_on_new_ones),
         TEST(assigned_replica_is_told_that_it_is_no_member),

@@ -55,8 +55,6 @@ struct agreement {
     /* What is here, in an answer to the primary, where that is not simply the log; or NULL. */
     void (*says)(const struct primary *p, struct message *m);
     bool (*is_member)(const struct primary *p); /* has that been agreed on? NULL: yes */
-    /* Would its own log count if it were the primary? Not on a new disk. NULL: yes. */
-    bool (*may_succeed)(const struct primary *p, const struct peer *peer);
     /* Where some members vote and have no data; or NULL. */
     bool (*has_copy)(const struct primary *p, uint32_t node);
     void (*tell_witness)(struct primary *p, struct peer *peer);

@@ -651,7 +651,6 @@ static uint32_t successor(const struct primary *p)
         const struct peer *peer = &p->peers[i];
         if (view_has(&p->group.view, peer->node) && !peer->witness && !shutdown_has_stopped(peer) &&
             (!p->handing.to || p->handing.to == peer->node) &&
-            (!p->agreement->may_succeed || p->agreement->may_succeed(p, peer)) &&
             stamp_equal(durability_held(p, peer), store_last_stamp(p->store)))
             return peer->node;
     }

@@ -237,12 +237,6 @@ struct stamp votes_holds(const struct primary *p, const struct seat *seat)
     return durable;
 }
 
-static bool may_succeed(const struct primary *p, const struct peer *peer)
-{
-    const struct seat *seat = seats_find(&p->votes->poll.seats, peer->node);
-    return seat && seat->life == peer->life;
-}
-
 static void count(const struct primary *p, struct stamp *committed, struct stamp *stable)
 {
     struct stamp copied = poll_copies(p, votes_holds, p->contract.least);
@@ -449,7 +443,6 @@ const struct agreement by_votes = {
     .took = took,
     .says = says,
     .is_member = poll_agreed,
-    .may_succeed = may_succeed,
     .has_copy = poll_has_copy,
     .tell_witness = witness_tell,
     .diverged = diverged,

@@ -195,8 +195,8 @@ static struct stamp will_hold(const struct primary *p, const struct seat *seat)
 {
     const struct peer *peer = seat_peer(p, seat);
     bool will;
-    if (seat->witness)
-        will = false;
+    if (seat->witness || (seat->node == p->self && seat->life != p->votes->life))
+        will = false; /* a new disk has no vote yet */
     else if (seat->node == p->self)
         will = !p->own_unacked ||
                silence_since(p, p->own_unacked->at) < STALL_MOST * p->timing.failover;
