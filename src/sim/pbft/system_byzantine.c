@@ -374,7 +374,7 @@ static void inspect(struct system *system)
         enum err err = look_at(run, bft->nodes[i].base.store, where, &out);
         if (err)
             run_broken(run, "structure", "%scannot be read: %s", where, err_name(err));
-        if (out.orphans && run->scenario->inspect & INSPECT_STRUCTURE)
+        if (out.orphans)
             run_broken(run, "structure", "%sinodes without a name stay", where);
         look_at_liars(bft, &bft->nodes[i]);
     }

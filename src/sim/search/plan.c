@@ -175,8 +175,8 @@ static void draw_load(struct scenario *s, struct chance *chance)
     s->think_ns = logarithmic(chance, 15 * MS, 120 * MS) * s->clients;
     if (s->durable_percent && chance_coin(chance))
         s->durable_percent = 100;
-    if (!one_in(chance, 8))
-        s->inspect &= INSPECT_INVARIANTS; /* the final inspections cost as much as the run */
+    if (!one_in(chance, 8) && s->inspect & INSPECT_INVARIANTS)
+        s->inspect = INSPECT_INVARIANTS; /* the final inspections cost as much as the run */
 }
 
 static void maybe_set(struct scenario *s, bool wanted, const char *key, uint64_t value)
