@@ -95,7 +95,7 @@ endforeach
 # Shrunk runs that once broke a promise.
 test('pinned', python, suite: ['sim', 'computing'], timeout: 600, args: [files('pinned_test.py'), pactfs])
 # With new seeds, so a failure is a new fault. The output ends with the command that replays it.
-test('search', pactfs, suite: 'search', timeout: 300, priority: 2, args: ['sim', '--search', '--minutes', '2', '--jobs', '1'])
+test('search_new_seeds', pactfs, suite: 'search', timeout: 300, priority: 2, args: ['sim', '--search', '--minutes', '2', '--jobs', '1'])
 test('fault_search', python, suite: ['sim', 'computing'], timeout: 300, args: [files('fault_search_test.py'), pactfs, pactfs_instrumented])
 test('scenarios', python, suite: ['sim', 'computing'], timeout: 2400, depends: pactfs, priority: 1,
   args: [files('scenarios_test.py'), pactfs, pactfs_instrumented])

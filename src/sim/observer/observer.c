@@ -206,6 +206,9 @@ struct observer *observer_new(struct cluster *cluster)
         *r = (struct observed){.index = i, .number = cluster->nodes[i].number};
         probe_process(o, r, &cluster->nodes[i].base);
     }
+    for (uint32_t i = 0; i < cluster->agent_count; i++) /* they may have leases already */
+        o->leases[i].newest =
+            (struct observed_grantor){primary->number, replica_of(o, primary->number)->probe.view};
     o->judges = judges;
     return o;
 }

@@ -59,7 +59,7 @@ struct observer {
 };
 
 #define EACH_REPLICA(o, r) \
-    for (const struct observed *r = (o)->replicas; r < (o)->replicas + (o)->count; r++)
+    for (const struct observed *(r) = (o)->replicas; (r) < (o)->replicas + (o)->count; (r)++)
 
 static inline bool holds(const struct observer *o, uint32_t last, uint32_t record)
 {

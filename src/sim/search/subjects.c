@@ -62,6 +62,8 @@ static void offer_fitted(void *ctx, const struct scenario *fitted, const char *a
     struct scenario s = *fitted;
     INVARIANT(strncmp(fitted->name, FITTED, strlen(FITTED)) == 0);
     s.swarm = false;
+    if (strcmp(s.system, "primary") == 0)
+        scenario_set_option(&s, "atime", 0); /* as mounts of a cell do */
     s.inspect |= observer_fits(&s) ? INSPECT_INVARIANTS : 0;
     add_faults(&s);
     offer(ctx, &s, fitted->name + strlen(FITTED), about);
