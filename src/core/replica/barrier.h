@@ -38,7 +38,7 @@ static inline const char *barrier_names(const struct fs_result *result, char out
 {
     size_t len = 0;
     for (; len < result->value.len && len + 1 < BARRIER_NAMES_MAX; len++)
-        out[len] = result->value.data[len] < ' ' ? '?' : (char)result->value.data[len];
+        out[len] = (char)(result->value.data[len] < ' ' ? '?' : result->value.data[len]);
     out[len] = '\0';
     return out;
 }

@@ -86,6 +86,7 @@ static struct fs_op access_of(const struct check *check, uint64_t ino)
 /* The opener takes the request from mount->current. */
 static void open_now(struct call *call, earlier_opener *open)
 {
+    INVARIANT(open != NULL); /* a check has an opener or a reply */
     struct mount *mount = call->mount;
     struct buffer *current = mount->current;
     struct fuse_file_info fi = {.flags = call->opens};
