@@ -154,6 +154,12 @@ class Grammar(volume.Case):
         self.assertEqual(self.output('version'), self.output('--version'))
         self.assertEqual(os.listdir(self.top), [])
 
+    def test_no_misleading_advice(self):
+        self.refused('take', 'work', says="no command 'take'; see: pactfs --help")
+        for line in 'cache --clear', 'unsent --discard 5f', 'backup --restore bk x', 'backup --home h --list bk':
+            self.refused(*line.split(), says=f'pactfs {line.split()[0]} VERB; the verbs are ')
+        self.refused('--home', 'h', 'node', '--json', 'delte', says="did you mean 'pactfs node delete'")
+
     # --- help ---
 
     def test_help_fits_a_screen(self):

@@ -73,6 +73,16 @@ static int parse_verb(struct line *line, char **argv)
     return pass_home(line);
 }
 
+/* --home and --json may stand before the command. */
+static int command_index(char *const *argv)
+{
+    int i = 0;
+    while (argv[i] && (strcmp(argv[i], "--json") == 0 || strncmp(argv[i], "--home=", 7) == 0 ||
+                       strcmp(argv[i], "--home") == 0))
+        i += strcmp(argv[i], "--home") == 0 && argv[i + 1] ? 2 : 1;
+    return argv[i] ? i : 0;
+}
+
 /* `plain`: the one-word command of the same name, as `mount` has; or NULL. */
 static int parse_noun(struct line *line, const struct verb *plain, char **argv)
 {
@@ -88,17 +98,9 @@ static int parse_noun(struct line *line, const struct verb *plain, char **argv)
         return parse_verb(line, argv);
     }
     line->asks_help = scan.help;
-    return scan.help ? EXIT_DONE : unknown_verb(line->noun, word ? word : scan.unknown);
-}
-
-/* --home and --json may stand before the command. */
-static int command_index(char *const *argv)
-{
-    int i = 0;
-    while (argv[i] && (strcmp(argv[i], "--json") == 0 || strncmp(argv[i], "--home=", 7) == 0 ||
-                       strcmp(argv[i], "--home") == 0))
-        i += strcmp(argv[i], "--home") == 0 && argv[i + 1] ? 2 : 1;
-    return argv[i] ? i : 0;
+    /* Behind an option, the word may be that option's value. */
+    const bool in_place = scan.first == command_index(argv);
+    return scan.help ? EXIT_DONE : unknown_verb(line->noun, in_place ? word : NULL);
 }
 
 int line_parse(char **argv, struct line *line)

@@ -49,7 +49,8 @@ const char *nearest_word(const char *typed, const char *const *words)
             continue;
         size_t d = distance(typed, typed_len, *words, len);
         size_t longer = len > typed_len ? len : typed_len;
-        if (d < best_distance && d * 3 <= longer + 1) {
+        bool mostly_right = d == 1 || d * 2 < typed_len; /* "take" is no slip for "token" */
+        if (d < best_distance && d * 3 <= longer + 1 && mostly_right) {
             best = *words;
             best_distance = d;
         }

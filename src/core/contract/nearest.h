@@ -9,7 +9,8 @@
 
 /* The word of `words` (ended by NULL) that is nearest to `typed` by insertions, deletions and
  * replacements of single letters (Levenshtein), or NULL when none is near enough to be what was
- * meant: more than a third of the letters differ. Words longer than 63 letters are never near. */
+ * meant: more than a third of the letters differ, or two of four that were typed. Words longer than
+ * 63 letters are never near. */
 const char *nearest_word(const char *typed, const char *const *words);
 
 #endif
