@@ -1423,7 +1423,7 @@ See _docs/uses/kubernetes.md_.
 	Exit code 3: nothing is mounted there.
 
 	*--all*
-		all such mounts of this user; as root, of this machine
+		all such mounts of this user, or of *--home*; as root, of this machine
 	*--force*
 		even if the volume is unreachable, or programs would get errors
 	*--dry-run*

@@ -16,6 +16,7 @@
 #include "cli/cli.h"
 #include "core/wire/features.h"
 #include "io/fuse/ledger.h"
+#include "io/fuse/mount.h"
 #include "io/json.h"
 #include "io/os/clock.h"
 
@@ -135,18 +136,44 @@ static void handover_named(struct handing *handing, const char *word)
     volume_ref_free(&ref);
 }
 
+struct of_home {
+    struct handing *handing;
+    const char *home;
+};
+
+/* Entries outlive their mounts, so the directory may have a newer one. */
+static void handover_if_mounted(void *ctx, const struct mount_entry *entry)
+{
+    const struct of_home *of = ctx;
+    struct mount_entry current;
+    if (entry->runs && mount_is_point(entry->dir) && mounts_find(of->home, entry->dir, &current))
+        handover(of->handing, of->home, &current);
+}
+
+static void handover_home(struct handing *handing)
+{
+    struct cell_home *home = cell_home_find(handing->arguments, NULL);
+    if (home)
+        mounts_each(home->path, handover_if_mounted, &(struct of_home){handing, home->path});
+    else
+        handing->code = EXIT_FAILED;
+    free(home);
+}
+
 int command_handover(const struct arguments *arguments)
 {
     struct handing handing = {.arguments = arguments, .code = EXIT_DONE};
     const bool all = option_given(arguments, "--all");
-    if (all == (arguments->word_count > 0) || (all && option_given(arguments, "--home"))) {
-        complain("name one mount point, or use --all for the mounts of all homes");
+    if (all == (arguments->word_count > 0)) {
+        complain("name one mount point, or use --all without one");
         return EXIT_USAGE;
     }
     if (!group_self(handing.program, sizeof handing.program))
         return complain("cannot find this program's file: /proc is not mounted");
     handing.seen = json_object();
-    if (all)
+    if (all && option_given(arguments, "--home"))
+        handover_home(&handing);
+    else if (all)
         mounts_everywhere(handover, &handing);
     else
         handover_named(&handing, arguments->words[0]);

@@ -60,7 +60,8 @@ const struct verb mount_commands[] = {
              "again.\n"
              "Exit code 3: nothing is mounted there.",
      .flags = FLAGS(
-         FLAG("--all", NULL, "all such mounts of this user; as root, of this machine"),
+         FLAG("--all", NULL,
+              "all such mounts of this user, or of --home; as root, of this machine"),
          FLAG("--force", NULL, "even if the volume is unreachable, or programs would get errors"),
          DRY_RUN),
      .examples = "pactfs handover ~/work\n"
