@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "admin/caches.h"
+#include "admin/hint.h"
 #include "admin/mounts.h"
 #include "admin/resolve.h"
 #include "admin/wait.h"
@@ -66,13 +67,10 @@ static bool has_flag(const char *flags, const char *flag)
 static const char *differing_option(const struct mount_start *start,
                                     const struct mount_entry *entry)
 {
-    char time[TIME_TEXT_MAX], flags[CACHES_OPTIONS_MAX];
+    char flags[CACHES_OPTIONS_MAX];
     uint64_t cache_bytes = UINT64_MAX;
-    const char *at = start->snapshot ? start->snapshot
-                     : start->at_ns  ? time_print(start->at_ns, time)
-                                     : "";
     snprintf(flags, sizeof flags, "%s", start->flags ? start->flags : "");
-    if (strcmp(at, entry->at) != 0)
+    if (start->at_ns != entry->options.at_ns || start->state != entry->options.at_state)
         return "--at";
     if (!caches_take_option(flags, &cache_bytes) ||
         (cache_bytes != UINT64_MAX && cache_bytes != entry->options.cache_bytes))
@@ -86,26 +84,75 @@ static const char *differing_option(const struct mount_start *start,
     return NULL;
 }
 
-static bool shows_the_same(const struct mount_start *start, const struct mount_entry *entry)
+/* Likewise for which part or state of the volume it shows, as far as every release records that. */
+static const char *differing_view(const struct mount_start *start, const struct mount_entry *entry)
 {
-    return (strcmp(start->volume, entry->volume) == 0 || strcmp(start->volume, entry->uuid) == 0) &&
-           strcmp(start->subdirectory ? start->subdirectory : "", entry->subdirectory) == 0 &&
-           !start->at_ns == !entry->at[0] && start->committed == entry->committed;
+    if (strcmp(start->subdirectory ? start->subdirectory : "", entry->subdirectory) != 0)
+        return "--subdir";
+    if (!start->at_ns != !entry->at[0])
+        return "--at";
+    return start->committed != entry->committed ? "--committed" : NULL;
 }
 
-/* The mounted volume may have been deleted, and another one have its name now. */
-static bool has_lost_its_name(const struct mount_start *start, const struct mount_entry *entry)
+enum err mounts_look_up(const char *home, const struct mount_entry *entry, struct volume_id *out)
+{
+    const enum err err = volume_look_up(entry->cell_home[0] ? entry->cell_home : home,
+                                        entry->uuid[0] ? entry->uuid : entry->volume, out);
+    if (err != OK)
+        snprintf(out->name, sizeof out->name, "%s", entry->volume);
+    return err;
+}
+
+static bool has_the_name(const struct mount_start *start, const struct mount_entry *entry)
+{
+    return strcmp(start->volume, entry->volume) == 0 || strcmp(start->volume, entry->uuid) == 0;
+}
+
+/* Names change, and the entry learns of that late or never. So it decides only if the cell is
+ * silent, and for mount(8), whose table may have a former name. */
+static bool shows_the_volume(const struct mount_start *start, const struct mount_entry *entry)
 {
     struct volume_id now;
-    volume_identify(start->home, start->volume, &now);
-    return now.uuid[0] && entry->uuid[0] && strcmp(now.uuid, entry->uuid) != 0;
+    if (start->source && has_the_name(start, entry))
+        return true;
+    const enum err err = volume_look_up(start->home, start->volume, &now);
+    return err == OK ? mounts_shows(entry, &now)
+                     : !volume_is_absent(err) && has_the_name(start, entry);
 }
 
 /* mount(8), which has a source, takes a mount with other options for done, as with mount -a. */
-static bool is_wanted(const struct mount_start *start, const struct mount_entry *entry)
+static bool has_the_options(const struct mount_start *start, const struct mount_entry *entry)
 {
-    return shows_the_same(start, entry) &&
+    return !differing_view(start, entry) &&
            (start->source || (entry->options.known && !differing_option(start, entry)));
+}
+
+static int refuse_other_volume(const struct mount_start *start, const struct mount_entry *entry)
+{
+    struct volume_id mounted;
+    if (volume_is_absent(mounts_look_up(start->home, entry, &mounted)))
+        return complain("an earlier volume '%s', which is gone, is mounted at %s already. Unmount "
+                        "it first",
+                        entry->volume, start->dir);
+    return complain("%s '%s' is mounted at %s already. Unmount it first",
+                    strcmp(mounted.name, start->volume) == 0 ? "an earlier volume" : "the volume",
+                    mounted.name, start->dir);
+}
+
+static int refuse_other_options(const struct mount_start *start, const struct mount_entry *entry)
+{
+    const char *option = differing_view(start, entry);
+    if (!option && !entry->options.known)
+        return complain("the volume '%s' is mounted at %s already, by release 0.6, so its options "
+                        "cannot be compared. Upgrade the mount with: pactfs handover %s",
+                        start->volume, start->dir, shell_word(start->dir));
+    if (!option && start->snapshot && strcmp(start->snapshot, entry->at) == 0 &&
+        (start->at_ns != entry->options.at_ns || start->state != entry->options.at_state))
+        return complain("an earlier snapshot '%s' is mounted at %s already. Unmount it first",
+                        entry->at, start->dir);
+    return complain("the volume '%s' is mounted at %s already, and differs in %s. Unmount it, "
+                    "then mount it again",
+                    start->volume, start->dir, option ? option : differing_option(start, entry));
 }
 
 /* What there is at the directory, of this home. What has been unmounted and only writes back is in
@@ -144,6 +191,8 @@ static int mounted_already(const struct mount_start *start, const struct mount_e
         return complain("another process is still %s '%s' at %s; try again later",
                         state == MOUNT_STARTING ? "mounting" : "unmounting", entry->volume,
                         start->dir);
+    if (!shows_the_volume(start, entry))
+        return refuse_other_volume(start, entry);
     if (mount_flags_notify(start->flags) && !entry->notifies)
         return complain(
             "the volume '%s' is mounted at %s already, without notify. Unmount it, then "
@@ -155,23 +204,15 @@ static int mounted_already(const struct mount_start *start, const struct mount_e
         return complain("the volume '%s' is mounted at %s already, and is writable. Unmount it, "
                         "then mount it again",
                         entry->volume, start->dir);
-    if (!start->source && shows_the_same(start, entry) && has_lost_its_name(start, entry))
-        return complain("an earlier volume '%s' is mounted at %s already. Unmount it first",
-                        entry->volume, start->dir);
-    if (is_wanted(start, entry))
-        return EXIT_DONE;
-    if (shows_the_same(start, entry) && entry->options.known)
-        return complain("the volume '%s' is mounted at %s already, and differs in %s. Unmount it, "
-                        "then mount it again",
-                        entry->volume, start->dir, differing_option(start, entry));
-    return complain("the volume '%s' is mounted at %s already", entry->volume, start->dir);
+    return has_the_options(start, entry) ? EXIT_DONE : refuse_other_options(start, entry);
 }
 
 /* Two began at the same time, and the other was faster. */
 static bool was_overtaken(const struct mount_start *start)
 {
     struct mount_entry entry;
-    return await_outcome(start, &entry) == MOUNT_MOUNTED && is_wanted(start, &entry);
+    return await_outcome(start, &entry) == MOUNT_MOUNTED && has_the_options(start, &entry) &&
+           shows_the_volume(start, &entry);
 }
 
 static void print_mounted(const struct mount_start *start)
@@ -251,7 +292,7 @@ int mount_volume(struct mount_start *start, const char *where, bool quiet)
     if (state != MOUNT_DEAD) {
         const int code = mounted_already(start, &entry, state);
         if (code == EXIT_DONE && !quiet && !start->source)
-            printf("volume '%s' is mounted at %s already\n", entry.volume, dir);
+            printf("volume '%s' is mounted at %s already\n", start->volume, dir);
         return code;
     }
     if (path_inside(start->home, dir))

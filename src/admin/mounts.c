@@ -75,6 +75,8 @@ static bool load(const char *home, const char *id, struct mount_entry *out)
         out->options.known = json_object_get(json, "flags") != NULL;
         snprintf(out->options.flags, sizeof out->options.flags, "%s", answer_text(json, "flags"));
         out->options.allow_other = json_get_true(json, "allow_other");
+        out->options.at_ns = answer_number(json, "at_ns");
+        out->options.at_state = answer_number(json, "at_state");
         out->options.cache_bytes =
             json_object_get(json, "cache_bytes") ? answer_number(json, "cache_bytes") : UINT64_MAX;
         snprintf(out->uuid, sizeof out->uuid, "%s", answer_text(json, "uuid"));

@@ -21,8 +21,9 @@ struct mount_entry {
         bool known; /* not while its process is of release 0.6 */
         char flags[CACHES_OPTIONS_MAX];
         bool allow_other;
-        uint64_t cache_bytes; /* as from caches_take_option */
-    } options;                /* as they were asked for */
+        uint64_t at_ns, at_state; /* what `at` meant when it was mounted */
+        uint64_t cache_bytes;     /* as from caches_take_option */
+    } options;                    /* as they were asked for */
     long pid;
     bool runs;    /* its process is asked and answers */
     bool is_deaf; /* it runs, but its backlog is full: mounts_open would block */
@@ -83,6 +84,8 @@ json_t *mounts_start(const struct mount_start *start, pid_t *pid);
 /* mount_volume.c: the same on `where`, after looking at it, with a sentence for whatever is wrong;
  * start->dir is set. The directory is made unless there is a source. Exit codes. */
 int mount_volume(struct mount_start *start, const char *where, bool quiet);
+/* As volume_look_up, for the mount's volume. After a refusal *out has the name in the entry. */
+enum err mounts_look_up(const char *home, const struct mount_entry *entry, struct volume_id *out);
 /* The flags of mount(8) that options such as --nosuid ask for, with commas between. */
 #define MOUNT_FLAGS_MAX 40u
 void mount_flags_given(const struct arguments *arguments, char flags[MOUNT_FLAGS_MAX]);

@@ -95,5 +95,7 @@ struct volume_id volume_id_of(const json_t *volume);
 /* For the process of a mount: what `word`, a name or UUID, is in the cell of `home`. The cell gets
  * a moment to answer; otherwise the UUID stays unknown. */
 void volume_identify(const char *home, const char *word, struct volume_id *out);
+/* The same, but it asks about a UUID too, whose name *out then gets, and returns the refusal. */
+enum err volume_look_up(const char *home, const char *word, struct volume_id *out);
 
 #endif

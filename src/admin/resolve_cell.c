@@ -298,20 +298,34 @@ enum err resolve_place(const struct resolving *r, const struct volume_place *pla
     return resolve_in_cell(r);
 }
 
-void volume_identify(const char *home, const char *word, struct volume_id *out)
+static struct volume_id id_of_word(const char *word)
+{
+    uint8_t uuid[16];
+    struct volume_id id = {.by_name = !record_uuid(word, uuid)};
+    snprintf(id.name, sizeof id.name, "%s", word);
+    if (!id.by_name)
+        record_uuid_print(uuid, id.uuid);
+    return id;
+}
+
+enum err volume_look_up(const char *home, const char *word, struct volume_id *out)
 {
     struct store_error why;
     struct volume_ref *ref = zalloc(sizeof *ref);
     const struct resolving r = {.ref = ref, .why = &why};
-    uint8_t uuid[16];
     snprintf(ref->home, sizeof ref->home, "%s", home);
-    snprintf(ref->id.name, sizeof ref->id.name, "%s", word);
-    ref->id.by_name = !record_uuid(word, uuid);
-    if (!ref->id.by_name)
-        record_uuid_print(uuid, ref->id.uuid);
-    else if ((ref->cell = cell_home_at(home)))
-        (void)ask_and_follow(&r, BRIEF_MS); /* the mount asks again, and says what is wrong */
+    ref->id = id_of_word(word);
+    ref->cell = cell_home_at(home);
+    const enum err err = ref->cell ? ask_and_follow(&r, BRIEF_MS) : ERR_ACCES;
     *out = ref->id;
     volume_ref_free(ref);
     free(ref);
+    return err;
+}
+
+void volume_identify(const char *home, const char *word, struct volume_id *out)
+{
+    *out = id_of_word(word);
+    if (out->by_name)
+        (void)volume_look_up(home, word, out); /* the mount asks again, and says what is wrong */
 }

@@ -236,7 +236,7 @@ int command_init(const struct arguments *arguments)
         warn_of_name(home);
     code = start_new_node(arguments, home);
     if (code == EXIT_DONE)
-        code = labels_set_rack(arguments, home);
+        code = (existed ? labels_compare_rack : labels_set_rack)(arguments, home);
     if (code != EXIT_DONE)
         return code;
     if (invited)
@@ -438,7 +438,7 @@ static int joined(const struct arguments *arguments, const char *home,
     if (code == EXIT_DONE && made->node && !option_given(arguments, "--no-start"))
         code = wait_for_node(arguments, home);
     if (code == EXIT_DONE)
-        code = labels_set_rack(arguments, home);
+        code = (made->existed ? labels_compare_rack : labels_set_rack)(arguments, home);
     if (code != EXIT_DONE)
         return code;
     if (json)

@@ -274,6 +274,7 @@ static int umount_cell(const struct arguments *arguments, const char *home,
     hint_home(home, false);
     if (dry_run(arguments))
         return unmount_preview(arguments, entry->dir);
+    struct volume_id volume;
     struct mounted mounted;
     mounted_look(entry->dir, &mounted);
     json_t *answer = mounts_stop(home, entry, option_given(arguments, "--force"));
@@ -284,17 +285,19 @@ static int umount_cell(const struct arguments *arguments, const char *home,
         code = EXIT_FAILED;
     else if (json_get_true(answer, "was_busy"))
         printf("unmounted; programs that still use it get errors\n");
+    else if (volume_is_absent(mounts_look_up(home, entry, &volume)))
+        printf("unmounted; the volume '%s' is gone\n", volume.name);
     else
         say_hint(
             "unmounted; the volume '%s' stays. Mount it again with: pactfs mount%s%s%s%s %s%s %s\n",
-            entry->volume,
+            volume.name,
             entry->at[0]        ? " --at "
             : entry->committed  ? " --committed"
             : mounted.read_only ? " --read-only"
                                 : "",
             entry->at[0] ? shell_word(entry->at) : "", entry->subdirectory[0] ? " --subdir " : "",
             entry->subdirectory[0] ? shell_word(entry->subdirectory) : "",
-            mount_verb_for(entry->volume), entry->volume, shell_word(entry->dir));
+            mount_verb_for(volume.name), volume.name, shell_word(entry->dir));
     if (code == EXIT_DONE)
         note_hoarded_changes(home, entry);
     json_decref(answer);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "admin/hint.h"
+#include "cli/cli.h"
 #include "core/base/assert.h"
 #include "core/contract/nearest.h"
 #include "core/labels/ldap_settings.h"
@@ -336,22 +337,32 @@ int labels_check_rack(const struct arguments *arguments, bool is_node)
     return code;
 }
 
-/* A repeated init or join does not move the node. True after saying so. */
-static bool has_other_rack(const struct cell_home *home, const char *rack)
+int labels_compare_rack(const struct arguments *arguments, const char *path)
 {
-    json_auto_t *answer = cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
-    const json_t *nodes = json_object_get(answer, "nodes");
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        const json_t *node = json_array_get(nodes, i);
-        const char *has = answer_text(json_object_get(node, "labels"), "rack");
-        if (answer_number(node, "number") != home->file.node || !has[0] || strcmp(has, rack) == 0)
-            continue;
-        complain(
+    const char *rack = option_value(arguments, "--rack");
+    if (!rack)
+        return EXIT_DONE;
+    /* A node that has just started knows no labels yet. */
+    struct cell_home *home =
+        await_registry(path) == EXIT_DONE ? cell_home_find(arguments, path) : NULL;
+    if (!home)
+        return EXIT_FAILED;
+    json_t *answer = cell_ask(home, cell_request("labels", "node", home->file.self), CELL_ASK_MS);
+    const char *has = answer_text(json_object_get(answer, "labels"), "rack");
+    int code = EXIT_DONE;
+    if (!answer_ok(answer))
+        code = complain_answer(answer);
+    else if (!has[0])
+        code = complain("this node exists already, without a rack. To change that: pactfs node "
+                        "set %s rack=%s",
+                        home->file.self, shell_word(rack));
+    else if (strcmp(has, rack) != 0)
+        code = complain(
             "this node is in the rack '%s' already. To change that: pactfs node set %s rack=%s",
             has, home->file.self, shell_word(rack));
-        return true;
-    }
-    return false;
+    json_decref(answer);
+    free(home);
+    return code;
 }
 
 int labels_set_rack(const struct arguments *arguments, const char *path)
@@ -360,10 +371,6 @@ int labels_set_rack(const struct arguments *arguments, const char *path)
     struct cell_home *home = rack ? cell_home_find(arguments, path) : NULL;
     if (!home)
         return rack ? EXIT_FAILED : EXIT_DONE;
-    if (has_other_rack(home, rack)) {
-        free(home);
-        return EXIT_FAILED;
-    }
     json_t *answer = cell_ask(home,
                               json_pack("{s:s, s:s, s:[s+]}", "request", "label", "node",
                                         home->file.self, "changes", "rack=", rack),

@@ -16,6 +16,8 @@ int command_node_set(const struct arguments *arguments, const struct cell_home *
  * runs. They return exit codes, and do nothing without the option. */
 int labels_check_rack(const struct arguments *arguments, bool is_node);
 int labels_set_rack(const struct arguments *arguments, const char *path);
+/* Instead of that for a node that existed: fails unless it is in that rack, and changes nothing. */
+int labels_compare_rack(const struct arguments *arguments, const char *path);
 
 /* Joins all --where options into `selector`, which stays empty without one. False after saying
  * what is wrong. */

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """init, join, volume create and mount succeed if what they ask for is already so, and fail if it differs."""
+import json
 import os
+from pathlib import Path
 
 import harness
 from harness import site
@@ -75,6 +77,58 @@ class Repeated(site.Case):
         for point in where, other, tree:
             node.run('umount', point, '--force', code=None)
             self.assertFalse(os.path.ismount(point))
+
+    def test_rack_is_only_compared(self):
+        node = self.machine('first')
+        init = ['init', node.home, '--listen', node.address, '--name', 'first', '--cell', 'lab']
+        node.start(*init)
+        self.differs(node, *init, '--rack', 'a', says='without a rack')
+        node.run('node', 'set', 'first', 'rack=a')
+        node.down()
+        self.differs(node, *init, '--rack', 'b', says='node set first rack=b')
+        node.run(*init, '--rack', 'a')
+
+    def test_names_mean_what_they_mean_now(self):
+        node, = self.cell(1)
+        live, past, stale = self.path('live'), self.path('past'), self.path('stale')
+        for name, where in ('work', live), ('gone', stale):
+            node.run('volume', 'create', name, 'replicas=1')
+            node.run('mount', name, where)
+        node.run('volume', 'delete', 'gone', '--yes')
+        self.differs(node, 'mount', 'gone', stale, says='which is gone')
+        node.run('volume', 'purge', 'gone', '--yes')
+        self.differs(node, 'mount', 'gone', stale, says='which is gone')
+        node.run('volume', 'create', 'gone', 'replicas=1')
+        self.differs(node, 'mount', 'gone', stale, says='which is gone')
+        self.assertIn("'gone' is gone", node.run('umount', stale).stdout)
+
+        node.run('snapshot', 'create', 'work', 's1')
+        for _ in range(2):
+            node.run('mount', 'work', past, '--at', 's1')
+        node.run('snapshot', 'delete', 'work', 's1')
+        node.run('snapshot', 'create', 'work', 's1')
+        self.differs(node, 'mount', 'work', past, '--at', 's1', says="earlier snapshot 's1'")
+        self.differs(node, 'mount', 'work', past, says='--at')
+        node.run('umount', past)
+
+        node.run('volume', 'rename', 'work', 'work2')
+        node.run('mount', 'work2', live)
+        self.differs(node, 'mount', 'work', live, says="'work2' is mounted")
+        self.assertIn("'work2' stays", node.run('umount', live).stdout)
+
+    def test_handover_of_one_home(self):
+        node, = self.cell(1)
+        client, mine, other = self.machine('client'), self.path('mine'), self.path('other')
+        client.run('join', node.invite('--client'), client.home)
+        node.run('volume', 'create', 'v', 'replicas=1')
+        node.run('mount', 'v', mine)
+        client.run('mount', 'v', other)
+        entry, = (path for path in Path(node.home, 'mounts').iterdir() if not path.suffix)
+        entry.write_text(json.dumps({key: value for key, value in json.loads(entry.read_text()).items() if key != 'flags'}))  # as 0.6 writes it
+        self.differs(node, 'mount', 'v', mine, says='pactfs handover')
+        said = node.run('handover', '--all', '--home', node.home).stdout
+        self.assertEqual([line.split()[0] for line in said.splitlines()], [mine])
+        node.run('mount', 'v', mine)
 
     def test_local_mount(self):
         local, where = self.machine('local'), self.path('mount')

@@ -96,6 +96,8 @@ static void add_options(const struct mounting_options *options, json_t *json)
 {
     json_object_set_new(json, "flags", json_string(options->flags ? options->flags : ""));
     json_object_set_new(json, "allow_other", json_boolean(options->allow_other));
+    json_object_set_new(json, "at_ns", json_number(options->at_ns));
+    json_object_set_new(json, "at_state", json_number(options->at_state));
     if (options->cache_bytes || options->uncached)
         json_object_set_new(json, "cache_bytes", json_integer((json_int_t)options->cache_bytes));
 }
