@@ -41,6 +41,7 @@ struct lock_user {
     uint32_t record;   /* in the ledger, or 0 */
     uint32_t pid, uid; /* that locked last; pid 0: unknown */
     bool by_job;
+    bool kept_out; /* as in struct call */
 };
 
 static int user_order(const struct lock_user *a, const struct lock_user *b)
@@ -241,6 +242,16 @@ static void run_on(struct call *call, uint64_t version, void (*reply)(struct cal
     shm_run(call, reply);
 }
 
+static void reply_acquired(struct call *call)
+{
+    struct lock lock = call->request.op.lock;
+    lock.ino = call->node;
+    struct lock_user *user = user_find(call->mount, &lock);
+    if (user)
+        user->kept_out = call->kept_out;
+    reply_lock(call);
+}
+
 static void acquire(struct call *call)
 {
     struct fs_op *op = &call->request.op;
@@ -251,7 +262,8 @@ static void acquire(struct call *call)
     user->pid = op->lock.pid;
     user->uid = call->kernel.uid;
     user->by_job = call->request.by_job;
-    run_on(call, user->version, reply_lock);
+    call->kept_out = user->kept_out;
+    run_on(call, user->version, reply_acquired);
 }
 
 static void run_lock(struct call *call)

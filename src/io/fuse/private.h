@@ -92,6 +92,7 @@ struct call {
     uint16_t losses;                    /* stale.h: the mount's, when the request came */
     uint8_t writes;                     /* 1 + the turn of a write; 0: it is none */
     enum in_outage in_outage;           /* see interrupts.c */
+    bool kept_out;                      /* a lock's owner was last refused the guard: shm.c */
     bool syncs;                         /* it only asks that all is on the disks */
     uint64_t parent2;                   /* of a rename: see places.c */
     uint64_t victim;                    /* the directory that the kernel takes a name from */

@@ -21,6 +21,9 @@
  *       one would tell SQLite that the index is current, which is false if its holder dies next.
  *   M5  After the guard was lost, no lock is granted, and its "-wal" file is not written if it was
  *       open by then, until the programs have released what they believe they hold.
+ *   M6  LMDB takes a shared lock on the first byte if it was refused an exclusive one, and then
+ *       trusts the file's contents. That request never waits for the guard, and does not take it
+ *       after the guard was refused. So the open fails, and the next one initializes the file.
  */
 #include "io/fuse/shm.h"
 
@@ -242,6 +245,7 @@ static void ran(struct request *request)
 static void run(struct shm_guard *guard, struct call *call)
 {
     INVARIANT(guard->state == GUARD_HELD); /* M1 */
+    call->kept_out = false;
     request_push(&call->request, guard, ran);
     execute(guard->mount, &call->request);
 }
@@ -266,6 +270,13 @@ static void add_waiter(struct waiters *waiters, struct call *call)
 
 /* --- taking --- */
 
+/* M6 */
+static bool joins_lmdb(const struct call *call)
+{
+    const struct fs_op *op = &call->request.op;
+    return (op->flags & FS_LOCK_WAIT) && op->lock.type == LOCK_SHARED && op->lock.last == 0;
+}
+
 static void refuse(struct shm_guard *guard, enum err err)
 {
     struct mount *mount = guard->mount;
@@ -274,7 +285,7 @@ static void refuse(struct shm_guard *guard, enum err err)
     STAILQ_CONCAT(&all, &guard->waiters);
     while ((call = next_waiter(&all))) {
         bool waits = err == ERR_HELD && (call->request.op.flags & FS_LOCK_WAIT) &&
-                     !call->interrupted && !mount->closing;
+                     !call->interrupted && !mount->closing && !joins_lmdb(call);
         add_waiter(waits ? &guard->waiters : &refused, call);
     }
     guard->state = GUARD_FREE;
@@ -284,6 +295,7 @@ static void refuse(struct shm_guard *guard, enum err err)
         mount->env->ops->timer_start(mount->env, &guard->retry, RETRY_NS);
     while ((call = next_waiter(&refused))) {
         call->request.err = err;
+        call->kept_out = err == ERR_HELD && call->request.op.lock.type == LOCK_EXCLUSIVE;
         reply_to(call);
     }
 }
@@ -432,6 +444,10 @@ void shm_run(struct call *call, void (*reply)(struct call *call))
     } else if (releases) {
         guard->running++;
         run(guard, call);
+    } else if (!held && call->kept_out && joins_lmdb(call)) {
+        call->kept_out = false;
+        call->request.err = ERR_HELD;
+        reply_to(call);
     } else {
         acquire(guard ? guard : guard_new(mount, op->ino), call);
     }
