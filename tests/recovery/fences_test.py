@@ -83,6 +83,23 @@ class Fences(site.Case):
         n1.wait_healthy('v')
         self.assertEqual(site.read(f'{n1.mount("v")}/file'), b'newer')
 
+    def test_a_witness_whose_clock_is_behind_is_not_fenced(self):
+        n1, n2, witness = nodes = self.cell(3)
+        witness.down()
+        witness.env = site.shifted_clock('-8s')  # the cell overrules a clock only from 10 s on
+        witness.up()
+        n1.create('v', '--contract', 'mirror', 'failover=1s', 'witness=n3')
+        n1.wait_healthy('v')
+        where = n1.mount('v')
+        n2.down()
+        site.write(f'{where}/file', b'kept')
+        n1.umount(where)
+        site.together(lambda node: node.down('--force'), (n1, witness))
+        self.up(*nodes)
+        n1.wait_healthy('v')
+        self.assertNotIn('as after a restore', witness.log())
+        self.assertEqual(site.read(f'{n1.mount("v")}/file'), b'kept')
+
 
 if __name__ == '__main__':
     harness.main()

@@ -156,8 +156,10 @@ void guard_note_progress(struct guard *guard, const struct guard_facts *facts)
     struct rm_status status = status_of(facts);
     const struct stamp safe =
         stamp_less(status.committed, status.durable) ? status.committed : status.durable;
-    if (facts->state == REPLICA_OPEN && has_views(facts) && (!status.whole || safe.time))
-        guard_keep_progress(guard, status.whole ? safe.time : 0); /* GU5 */
+    /* A witness reports the primary's stamps, and its store has those of its own clock. */
+    const bool has_changes = status.whole && status.role != RM_WITNESS;
+    if (facts->state == REPLICA_OPEN && has_views(facts) && (!has_changes || safe.time))
+        guard_keep_progress(guard, has_changes ? safe.time : 0); /* GU5 */
     if (!status.member || !has_views(facts))
         return;
     if (status.fenced == FENCE_NONE && status.view.number != guard->seen_view)
