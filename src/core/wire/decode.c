@@ -80,7 +80,8 @@ static struct wire_space unpack_space(const Pactfs__Wire__Space *space)
 static bool unpack_common(const Pactfs__Wire__Message *head, struct wire_head *out)
 {
     out->number = head->number;
-    out->session = head->session;
+    out->session =
+        head->resume && head->resume->inquires ? head->resume->inquired_session : head->session;
     out->serial = head->serial;
     out->slot = head->slot;
     out->count = head->count;

@@ -128,6 +128,10 @@ static void pack_parts(const struct wire_head *message, struct packing *p, struc
     INVARIANT(message->ino_count <= WIRE_ENTRIES_MAX && message->body.len <= WIRE_BODY_MAX);
     head->behind = wire_pack_behind(message, arena);
     head->resume = wire_pack_resume(&message->resume, arena);
+    if (message->resume.inquires) { /* JB1 of client/journal/reboot.c */
+        head->resume->inquired_session = message->session;
+        head->session = 0;
+    }
     head->written = wire_pack_written(&message->written, arena);
     head->visit = wire_pack_visit(&message->visit, arena);
     head->lease = wire_pack_lease(&message->lease, message->kind == MESSAGE_REPLY, arena);

@@ -112,6 +112,45 @@ static void after_a_reboot_each_change_is_made_once(void **state)
     expect_all_made(f);
 }
 
+/* Gives Resume.inquires a field number that nobody knows, as release 0.6 does not know its own. */
+static uint32_t hide_inquiries(void)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < w.letter_count; i++) {
+        uint8_t *data = w.letters[i].data;
+        const struct bytes letter = {data, w.letters[i].len};
+        struct message m;
+        assert_int_equal(wire_decode(letter, &w.m.arena, &m), OK);
+        if (m.kind != MESSAGE_RENEW || !m.renew.resume.inquires)
+            continue;
+        for (size_t at = 0; at + 2 < letter.len; at++)
+            if (memcmp(data + at, (const uint8_t[]){9 << 3, 1, 11 << 3 | 1}, 3) == 0)
+                data[at] = 15 << 3;
+        assert_int_equal(wire_decode(letter, &w.m.arena, &m), OK);
+        assert_false(m.renew.resume.inquires);
+        assert_int_equal(m.session, 0);
+        count++;
+    }
+    return count;
+}
+
+static void an_older_primary_does_not_renew_the_session_of_the_last_boot(void **state)
+{
+    const struct files f = leave_unsent(0);
+    uint32_t inquiries = 0;
+    (void)state;
+    kill_client();
+    w.region.boot++;
+    start_client(false, 0);
+    for (uint32_t i = 0; i < 100; i++) {
+        inquiries += hide_inquiries();
+        step(NULL);
+    }
+    assert_true(inquiries > 0 && w.kept > 0);
+    assert_int_equal(call((struct fs_op){.code = FS_GETATTR, .ino = f.one}), OK);
+    expect_text(f.dir, "two", "");
+}
+
 static void without_room_a_change_is_written_through(void **state)
 {
     static const uint8_t large[200u << 10];
@@ -293,6 +332,7 @@ int main(void)
         TEST(a_session_is_resumed_whole_before_its_first_use),
         TEST(the_next_mount_sends_the_changes_and_frees_the_locks),
         TEST(after_a_reboot_each_change_is_made_once),
+        TEST(an_older_primary_does_not_renew_the_session_of_the_last_boot),
         TEST(without_room_a_change_is_written_through),
         TEST(a_large_write_is_journaled_and_sent_from_its_buffer),
         TEST(readers_and_other_names_cost_no_change_and_no_lock),

@@ -9,7 +9,8 @@
  *
  * Invariants
  *   JB1  The session is not touched before the primary has found it silent: the journal may be a
- *        copy, whose original is in use.
+ *        copy, whose original is in use. A primary of release 0.6 takes the inquiry for a renewal
+ *        of session 0 (wire/encode.c), and refuses that: the changes are saved.
  *   JB2  The changes that are sent follow the primary's last one without a gap. The others that it
  *        has not made are saved.
  *   JB3  Each is made only if its files are as they were (JP2 of replay.c), because the journal may

@@ -158,7 +158,9 @@ void session_opened(struct remote *remote, uint32_t from, const struct message *
 void session_renewed(struct remote *remote, uint32_t from, const struct message *message)
 {
     uint64_t now = remote_now(remote);
-    if (!remote->session || message->session != remote->session)
+    const bool refuses_inquiry = /* JB1 of journal/reboot.c */
+        reboot_is_pending(remote) && !message->session && message->err == ERR_SESSION;
+    if (!remote->session || (message->session != remote->session && !refuses_inquiry))
         return;
     locate_learn(remote, &message->terms.view);
     if (!position_takes_terms(remote, message) || reboot_takes_answer(remote, message) ||
