@@ -151,6 +151,34 @@ static void an_older_primary_does_not_renew_the_session_of_the_last_boot(void **
     expect_text(f.dir, "two", "");
 }
 
+static void after_a_reboot_the_first_sync_waits_for_the_journal(void **state)
+{
+    const struct files f = leave_unsent(0);
+    (void)state;
+    kill_client();
+    w.region.boot++;
+    start_client(false, 0);
+    assert_int_equal(sync_file(0), OK);
+    set_outage(true);
+    expect_text(f.dir, "one", "ab");
+    expect_text(f.dir, "two", "b");
+}
+
+static void that_sync_also_ends_if_the_journal_is_saved(void **state)
+{
+    (void)state;
+    leave_unsent(0);
+    kill_client();
+    w.region.boot++;
+    start_client(false, 0);
+    start_call((struct fs_op){0});
+    for (uint32_t i = 0; i < 100 && !w.done; i++) {
+        hide_inquiries();
+        step(NULL);
+    }
+    assert_true(w.done && w.kept > 0);
+}
+
 static void without_room_a_change_is_written_through(void **state)
 {
     static const uint8_t large[200u << 10];
@@ -333,6 +361,8 @@ int main(void)
         TEST(the_next_mount_sends_the_changes_and_frees_the_locks),
         TEST(after_a_reboot_each_change_is_made_once),
         TEST(an_older_primary_does_not_renew_the_session_of_the_last_boot),
+        TEST(after_a_reboot_the_first_sync_waits_for_the_journal),
+        TEST(that_sync_also_ends_if_the_journal_is_saved),
         TEST(without_room_a_change_is_written_through),
         TEST(a_large_write_is_journaled_and_sent_from_its_buffer),
         TEST(readers_and_other_names_cost_no_change_and_no_lock),

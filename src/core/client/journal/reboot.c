@@ -100,6 +100,8 @@ static void decide(struct remote *remote, uint64_t next, uint64_t end)
     recording_save(remote);
     unsent_vouch(file, remote->options.volume);
     restart_load_entries(remote);
+    for (uint32_t i = 0; i < remote->sync_count; i++) /* W6 of session/syncs.c */
+        remote->syncs[i].order = ++remote->order;
 }
 
 void reboot_give_up(struct remote *remote)

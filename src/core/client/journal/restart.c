@@ -363,4 +363,5 @@ void restart_go_on(struct remote *remote)
     journal->phase = RESTART_OVER;
     release_slots(remote, false);
     slots_serve(remote);
+    syncs_end(remote); /* W6 of session/syncs.c: maybe no change was sent */
 }

@@ -13,6 +13,8 @@
  *       returned to its program. That may be waiting for a chunk, or for a silent client.
  *   W5  The end of a transaction is on the disks when it is answered (M1 of durability.c), so no
  *       lapse loses it. It syncs no earlier change, because it may have written nothing.
+ *   W6  The changes that the journal has from the last boot come before every sync, also while it
+ *       is not known which of them are sent (journal/reboot.c).
  */
 #include <string.h>
 
@@ -49,6 +51,8 @@ static bool covers(const struct remote *remote, uint64_t file, const struct aske
 static uint64_t oldest_change(const struct remote *remote, uint64_t file)
 {
     uint64_t oldest = UINT64_MAX;
+    if (reboot_is_pending(remote) && !remote->given_up)
+        return 0; /* W6 */
     for (uint32_t i = 0; i < remote->slot_count; i++) {
         const struct slot *slot = &remote->slots[i];
         if (slot->asked.request && !slot->read && slot->asked.order < oldest &&
@@ -112,7 +116,8 @@ bool syncs_begin(struct executor *executor, struct request *request)
     remote->since_sync = 0;
     unlocks_note_sync(remote);
     request->err = OK;
-    if (!remote->busy || oldest_change(remote, request->target.ino) == UINT64_MAX)
+    if ((!remote->busy && !reboot_is_pending(remote)) ||
+        oldest_change(remote, request->target.ino) == UINT64_MAX)
         return end_sync(remote, request);
     remote->syncs =
         grow(remote->syncs, remote->sync_count, &remote->sync_room, sizeof *remote->syncs);
