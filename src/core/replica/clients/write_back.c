@@ -254,6 +254,8 @@ void write_back_inquired(struct clients *c, uint32_t from, const struct message 
     const struct session *session = session_find(c, renew->session);
     struct message answer = session_answer(c, renew, renew->session);
     if (session && !session_is_silent(c, session)) {
+        if (now_ns(c) - session->heard > c->timing.failover)
+            return; /* this replica stood still: AGAIN would say that the session is in use */
         answer.err = ERR_AGAIN;
     } else if (session && session->write_back.failed < renew->renew.behind.first) {
         answer.terms.resume.next = session->write_back.turn;
