@@ -126,14 +126,14 @@ class Barrier(unittest.TestCase):
 
     def test_lmdb_is_kept_to_one_machine(self):
         docs = self.begin(self.x)
-        with open(f'{docs}/lock.mdb', 'w+b') as here, open(f'{self.mount(self.a)}/docs/lock.mdb', 'r+b') as there:
+        with open(f'{docs}/lock.mdb', 'w+b') as here, open(os.path.join(self.mount(self.a), 'docs', 'lock.mdb'), 'r+b') as there:
             fcntl.lockf(here, fcntl.LOCK_SH, 1)
             self.assertRaises(BlockingIOError, fcntl.lockf, there, fcntl.LOCK_SH | fcntl.LOCK_NB, 1)
 
     def test_lmdb_never_joins_the_lock_table_of_another_machine(self):
         """The requests are those of mdb_env_open, which initializes the table only if it gets the exclusive lock."""
         docs = self.begin(self.x)
-        with open(f'{docs}/lock.mdb', 'w+b') as here, open(f'{self.mount(self.a)}/docs/lock.mdb', 'r+b') as there:
+        with open(f'{docs}/lock.mdb', 'w+b') as here, open(os.path.join(self.mount(self.a), 'docs', 'lock.mdb'), 'r+b') as there:
             for leaves in True, False:
                 fcntl.lockf(here, fcntl.LOCK_EX, 1)
                 self.assertRaises(BlockingIOError, fcntl.lockf, there, fcntl.LOCK_EX | fcntl.LOCK_NB, 1)
