@@ -307,6 +307,7 @@ BY_HAND = (
     'outdated_home_stays_alone',
     'fenced_supplies_records',
     'flush_outlives_fence',
+    'proposal_outlives_fence',
     'replaced_primary_reads_on',
     'sync_not_waited_for',
     'nothing_forgotten',

@@ -28,6 +28,7 @@
     X(candidate_holds_primary, "a candidate keeps a former primary with more records frozen")      \
     X(later_stamp_ends_fence, "a diverged replica's later timestamp ends its fence")               \
     X(flush_outlives_fence, "a candidate counts the flushes from before its fence")                \
+    X(proposal_outlives_fence, "a primary's proposal from before its fence ends that fence")       \
     X(fenced_supplies_records, "a fenced member's records of an earlier term are committed")       \
     X(replaced_primary_reads_on, "a primary without members does not ask whether it was replaced") \
     X(outdated_home_stays_alone, "a replica whose home is outdated proposes a view of itself "     \

@@ -113,6 +113,9 @@ void absence_fault(struct cluster_agent *agent, enum fault_kind kind, bool begin
                           absence->outages > 0);
         return;
     }
+    /* A session whose OPEN had no answer yet is left behind, like that of a dead client. */
+    if (begins && !absence->downs && !remote_session(agent->stack.remote))
+        cluster->mounts.dead_may_hold = cluster->inos;
     if (begins && absence->downs++ == 0)
         agent_kill(agent);
     if (begins && kind == FAULT_CLIENT_DEATH)

@@ -153,6 +153,22 @@ static void fenced_candidate_asks_the_members_again(void **state)
     assert_int_equal(m->view.primary, SELF);
 }
 
+/* FC10 */
+static void proposal_from_before_a_fence_does_not_end_it(void **state)
+{
+    struct manager *m = *state;
+    m->holds = true;
+    manager_give(m, 2, &(struct message){.kind = MESSAGE_RESIGN});
+    manager_pass(m, FAILOVER / 2);
+    assert_int_equal(m->proposed.number, m->view.number + 1);
+    manager_incarnation(m, FENCE_CLONE);
+    m->has_clone = true;
+    manager_view(m, m->proposed.number, SELF, 1u << SELF); /* it was accepted long ago */
+    manager_view(m, m->view.number + 1, 2, BOTH);
+    manager_pass(m, HEARTBEAT);
+    assert_int_equal(m->guard.face.fenced, FENCE_CLONE);
+}
+
 static bool answers_a_read(struct manager *m, uint64_t serial)
 {
     const struct asked read = {.serial = serial, .op = {.code = FS_GETATTR, .ino = FS_ROOT_INO}};
@@ -290,6 +306,7 @@ int view_change_run(void)
         TEST(fenced_member_gives_no_records_of_an_earlier_term),
         TEST(primary_of_too_few_reads_only_with_the_registry),
         TEST(fenced_candidate_asks_the_members_again),
+        TEST(proposal_from_before_a_fence_does_not_end_it),
         TEST(hand_over_waits_for_inherited_leases),
         TEST(overtaken_hand_over_ends_no_leases),
         TEST(restarted_primary_resigns_with_its_earlier_leases),

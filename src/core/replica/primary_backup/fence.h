@@ -24,6 +24,8 @@
  *        restart no member could form the next view.
  *   FC9  A fenced replica's records beyond an unfenced member's are never committed. They may be
  *        of an earlier term, and later terms have granted leases without them.
+ *   FC10 A proposal from before a fence does not end it, because the registry may have accepted it
+ *        before the clone ran. A primary with such a proposal acts as if restarted.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_FENCE_H
 #define PACTFS_REPLICA_PRIMARY_FENCE_H

@@ -203,19 +203,20 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
 }
 
 /* FC3. A primary goes on in a view that it proposed, as a clone serves only in a later one (L6).
- * FC6 is the exception. */
+ * FC6 and FC10 are the exceptions. */
 static void fenced(struct primary *p)
 {
-    const bool appointed = p->part == PART_PRIMARY && (p->group.view.number != p->fence.proposed ||
-                                                       p->fence.standing.displaced);
+    const bool proposes = p->proposal.active && !MUTANT(proposal_outlives_fence);
+    const bool deposed = p->part == PART_PRIMARY && (p->group.view.number != p->fence.proposed ||
+                                                     p->fence.standing.displaced || proposes);
     p->durability.fenced = true;
     if (p->part != PART_PRIMARY)
         durability_forget(p);
-    if (p->part == PART_CANDIDATE || appointed)
+    if (p->part == PART_CANDIDATE || deposed)
         p->proposal.active = false; /* if it was accepted, L6 applies as after a restart */
     for (uint32_t i = 0; i < p->peer_count && !MUTANT(flush_outlives_fence); i++)
         p->peers[i].flushed = false; /* M9 */
-    if (appointed) {
+    if (deposed) {
         become_follower(p, true);
         candidate_begin(p);
     }
