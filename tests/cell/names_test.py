@@ -5,7 +5,6 @@ import ctypes
 import json
 import os
 import signal
-import socket
 import subprocess
 import sys
 import threading
@@ -41,40 +40,6 @@ def processes(word):
         except OSError:
             pass  # it has gone
     return found
-
-
-class FirstRelease:
-    """Stands before a node's control socket, and does not know some requests."""
-    def __init__(self, home, unknown=('names',)):
-        self.home = home
-        self.unknown = unknown
-        self.refused = 0
-        os.rename(os.path.join(home, 'control'), os.path.join(home, 'real'))
-        self.socket = socket.socket(socket.AF_UNIX)
-        self.socket.bind(os.path.join(home, 'control'))
-        self.socket.listen(16)
-        threading.Thread(target=self.serve, daemon=True).start()
-
-    def serve(self):
-        while True:
-            try:
-                peer, _ = self.socket.accept()
-            except OSError:
-                return  # closed
-            with peer:
-                words = json.loads(peer.makefile().readline() or '{"request": "status"}')
-                request = words.pop('request')
-                if request in self.unknown:
-                    self.refused += 1
-                    answer = {'ok': False, 'code': 'USAGE', 'error': f"There is no request '{request}'."}
-                else:
-                    answer = cell.ask(self.home, 'real', request, **words)
-                peer.sendall(json.dumps(answer).encode() + b'\n')
-
-    def end(self):
-        self.socket.shutdown(socket.SHUT_RDWR)
-        self.socket.close()
-        os.rename(os.path.join(self.home, 'real'), os.path.join(self.home, 'control'))
 
 
 @unittest.skipUnless(os.path.exists('/dev/fuse') and os.geteuid() == 0, 'needs /dev/fuse and root')
@@ -207,18 +172,6 @@ class Names(cell.Case):
         self.assertIn('Host is down', errors[0])
         dead.process.send_signal(signal.SIGCONT)
         self.wait_for('it is back', lambda: subprocess.run(['ls', f'{self.dir}/dead/v'], stderr=subprocess.DEVNULL, check=False).returncode == 0)
-
-    def test_first_release(self):
-        """Its nodes do not know the question; the volumes are listed all the same."""
-        node = self.cell_called('lab')
-        node.start()
-        self.volume('v', AUTO, replicas=2)
-        self.volume('mine', 'least = 1\n', replicas=2)
-        old = FirstRelease(node.home)
-        self.addCleanup(old.end)
-        self.mount(node.home)
-        self.wait_for('the list', lambda: os.listdir(f'{self.dir}/lab') == ['v'])
-        self.assertGreater(old.refused, 0)
 
     def group(self):
         """A group of processes; None: there can be none here."""

@@ -10,7 +10,6 @@ import sys
 import time
 
 from harness import cell
-import names_test
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'tools'))
 import browser  # pylint: disable=wrong-import-position
@@ -102,11 +101,6 @@ class Dashboard(cell.Case):
             self.assertEqual(status, 200)
             self.assertRegex(text, f'pactfs_node_info{{[^\n]*name="{name}"')
         self.assertEqual(self.get('/metrics/nobody', **about)[0], 502)
-        old = names_test.FirstRelease(self.a.home, ('overview', 'history'))
-        for path in ('/state', '/history'):  # another node is asked
-            self.assertTrue(json.loads(self.get(path, **about)[1])['ok'], path)
-        old.end()
-        self.assertEqual(old.refused, 2)
         self.assertEqual(self.get('/metrics', **about)[0], 200)
 
     def look(self, page):

@@ -91,7 +91,7 @@ class Doctor(site.Case):
     def test_a_lost_chunk_that_only_old_versions_need(self):
         node, path = self.lose_a_chunk('versions=write(7d)')
         path.unlink()
-        node.run(*self.advice_after_scrub(node).partition('pactfs ')[2].split())
+        node.run(*self.advice_after_scrub(node).partition('pactfs ')[2].split(), '--yes')
         node.wait_healthy('v')
 
     def test_a_lost_chunk_while_a_client_is_dead(self):
