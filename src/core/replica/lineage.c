@@ -402,6 +402,12 @@ static bool outlived(const struct lineage *holder, const struct log_position *po
     return false; /* LN4 */
 }
 
+bool lineage_outlived(const struct lineage *holder, const struct lineage *other, uint64_t lapse)
+{
+    const struct log_position last = position_of(other);
+    return outlived(holder, &last, lapse);
+}
+
 /* The only guess of ancestry from stamps. It is for logs that have no timeline in common: a primary
  * before release 0.6 has written one of them, or 64 timelines lie between them. */
 static bool holds_without_timelines(const struct lineage *holder,

@@ -98,6 +98,9 @@ void lineage_save_last(const struct lineage *lineage, struct store *store);
 
 /* `lapse`: that of the view in force. */
 bool lineage_covers(const struct lineage *holder, const struct lineage *other, uint64_t lapse);
+/* Was `holder` current to the end of the other's generation? Then it has all that was acknowledged
+ * there. */
+bool lineage_outlived(const struct lineage *holder, const struct lineage *other, uint64_t lapse);
 /* Is `holder` known to lack the record of `other` that has this stamp? */
 bool lineage_lacks(const struct lineage *holder, const struct lineage *other, struct stamp stamp);
 /* Has the replica started without the record that has this stamp, and not got it since? */

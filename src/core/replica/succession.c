@@ -38,6 +38,14 @@ static bool is_later(const struct lineage *a, const struct lineage *b)
     return stamp_less(lineage_contents(b), lineage_contents(a));
 }
 
+/* SU2, SU7 */
+static bool may_save_tail(const struct succession *s, const struct lineage *candidate,
+                          const struct lineage *primary)
+{
+    return !s->writable && !lineage_lacks(candidate, primary, primary->last) &&
+           !lineage_outlived(primary, candidate, s->view.lapse);
+}
+
 /* SU2, SU3 */
 static bool may_take_over(const struct succession *s, const struct lineage *candidate,
                           const struct lineage *primary)
@@ -47,7 +55,7 @@ static bool may_take_over(const struct succession *s, const struct lineage *cand
            is_later(candidate, primary) && !lineage_covers(primary, candidate, s->view.lapse) &&
            lineage_covers(candidate, primary, UINT64_MAX) &&
            (lineage_lacks(primary, candidate, candidate->committed) ||
-            (!s->writable && !lineage_lacks(candidate, primary, primary->last)));
+            may_save_tail(s, candidate, primary));
 }
 
 enum succession_verdict succession_superseded(const struct succession *s, struct view *next)

@@ -12,6 +12,8 @@
  *   SU5  A fenced replica can form no further view alone. So it replaces a view only to save a
  *        committed record, and the volume then waits for an administrator.
  *   SU6  A replica replaces a view only with all its records on its disk: it is alone in the next.
+ *   SU7  It replaces no view for records that are known to be unacknowledged. A later primary may
+ *        have told a client that their transaction has failed.
  */
 #ifndef PACTFS_REPLICA_SUCCESSION_H
 #define PACTFS_REPLICA_SUCCESSION_H

@@ -127,6 +127,17 @@ static void image_of_the_same_view_erases_nothing(void **state)
     assert_int_equal(superseded(t), SUCCESSION_PRESERVE);
 }
 
+/* SU7 */
+static void tail_that_a_failover_has_dropped_stays_dropped(void **state)
+{
+    struct scene *t = *state;
+    append(&t->own, 11);
+    lineage_follow(t->other, &only_2);
+    restart(t->other);
+    t->s.writable = false;
+    assert_int_equal(superseded(t), SUCCESSION_PRESERVE);
+}
+
 /* SU6 */
 static void takeover_waits_for_the_disk(void **state)
 {
@@ -337,6 +348,7 @@ int main(void)
         TEST(lagging_replica_is_redundant_after_a_power_cut),
         TEST(image_of_the_same_view_erases_nothing),
         TEST(fenced_replica_takes_over_only_for_a_committed_record),
+        TEST(tail_that_a_failover_has_dropped_stays_dropped),
         TEST(takeover_waits_for_the_disk),
         TEST(backup_that_restarted_later_is_not_waited_for),
         TEST(equal_views_of_two_histories_prove_nothing),
