@@ -8,6 +8,7 @@
 
 #include "core/contract/traits.h"
 #include "core/registry/records.h"
+#include "core/replica/primary_backup/primary.h"
 #include "core/txn/participant.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_lazy.h"
@@ -30,7 +31,7 @@ static void look_at_lost(struct cluster_node *node, const struct view *view)
         !view_has(view, node->number))
         return;
     rm_status(node->base.manager, &status);
-    if (status.member && !status.leads && status.view.number == view->number &&
+    if (status.member && !status.leads && status.view.number == view->number && !status.fenced &&
         !home_is_fenced(node->base.disk))
         node->lost = false;
 }
@@ -86,6 +87,16 @@ static bool has_latest(struct cluster *cluster, const struct cluster_node *but)
     return false;
 }
 
+/* It may yet propose a view in which only the members that have answered it are whole. */
+static bool is_fenced_candidate(const struct cluster_node *node)
+{
+    struct rm_status status;
+    if (!node->base.up || !node->base.manager)
+        return false;
+    rm_status(node->base.manager, &status);
+    return status.fenced && primary_part(node->base.manager) == PART_CANDIDATE;
+}
+
 bool cluster_has_other(struct cluster *cluster, const struct cluster_node *node)
 {
     struct view view;
@@ -99,6 +110,7 @@ bool cluster_has_other(struct cluster *cluster, const struct cluster_node *node)
     for (uint32_t i = 0; i < cluster->node_count && found; i++) {
         const struct cluster_node *other = &cluster->nodes[i];
         found = other->proposed.number <= view.number || has_whole(cluster, &other->proposed, node);
+        found = found && (other == node || !is_fenced_candidate(other));
     }
     return found;
 }
