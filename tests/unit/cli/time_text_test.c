@@ -83,12 +83,14 @@ static void refuses(void **state)
         "2026-12-21T09:30:00+01:60",
         "2026-12-21T09:30:00+25:00",
         "2026-12-21T09:30:00 CET",
-        "9999-01-01",
     };
     uint64_t ns;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
         if (time_parse(bad[i], NOW, &ns))
             fail_msg("'%s' passes", bad[i]);
+    /* It must not wrap around: commands refuse it as a time in the future. */
+    assert_true(time_parse("9999-01-01", NOW, &ns));
+    assert_true(ns > UINT64_MAX - 2000000000u);
 }
 
 static void prints(void **state)
