@@ -153,6 +153,17 @@ static void fenced_candidate_asks_the_members_again(void **state)
     assert_int_equal(m->view.primary, SELF);
 }
 
+static void fenced_backup_waits_out_the_lease_of_its_clone(void **state)
+{
+    struct manager *m = *state;
+    m->alive[2] = false;
+    manager_view(m, m->view.number + 1, 2, BOTH);
+    manager_pass(m, FAILOVER * 2 / 5);
+    manager_incarnation(m, FENCE_CLONE);
+    manager_pass(m, FAILOVER * 2 / 5);
+    assert_int_equal(primary_part(m->manager), PART_BACKUP);
+}
+
 /* FC10 */
 static void proposal_from_before_a_fence_does_not_end_it(void **state)
 {
@@ -306,6 +317,7 @@ int view_change_run(void)
         TEST(fenced_member_gives_no_records_of_an_earlier_term),
         TEST(primary_of_too_few_reads_only_with_the_registry),
         TEST(fenced_candidate_asks_the_members_again),
+        TEST(fenced_backup_waits_out_the_lease_of_its_clone),
         TEST(proposal_from_before_a_fence_does_not_end_it),
         TEST(hand_over_waits_for_inherited_leases),
         TEST(overtaken_hand_over_ends_no_leases),

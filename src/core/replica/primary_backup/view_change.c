@@ -212,6 +212,8 @@ static void fenced(struct primary *p)
     p->durability.fenced = true;
     if (p->part != PART_PRIMARY)
         durability_forget(p);
+    if (p->part == PART_BACKUP)
+        p->heard = now_ns(p); /* its clone may have renewed the primary's lease just now */
     if (p->part == PART_CANDIDATE || deposed)
         p->proposal.active = false; /* if it was accepted, L6 applies as after a restart */
     for (uint32_t i = 0; i < p->peer_count && !MUTANT(flush_outlives_fence); i++)
