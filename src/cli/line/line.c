@@ -98,9 +98,8 @@ static int parse_noun(struct line *line, const struct verb *plain, char **argv)
         return parse_verb(line, argv);
     }
     line->asks_help = scan.help;
-    /* Behind an option, the word may be that option's value. */
-    const bool in_place = scan.first == command_index(argv);
-    return scan.help ? EXIT_DONE : unknown_verb(line->noun, in_place ? word : NULL);
+    /* The first word counts, because one behind an option may be that option's value. */
+    return scan.help ? EXIT_DONE : unknown_verb(line->noun, argv[command_index(argv)]);
 }
 
 int line_parse(char **argv, struct line *line)

@@ -74,8 +74,8 @@ int unknown_verb(const struct noun *noun, const char *word)
     if (word && word[0] != '-')
         complain_unknown(what, word, names.list, text_string(&advice));
     else
-        complain("something is missing: pactfs %.*s VERB; %s", len, noun->name,
-                 text_string(&advice));
+        complain("something is missing%s%s: pactfs %.*s VERB; %s", word ? " before " : "",
+                 word ? word : "", len, noun->name, text_string(&advice));
     text_free(&advice);
     return EXIT_USAGE;
 }
