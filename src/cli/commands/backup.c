@@ -29,8 +29,9 @@ static const struct verb verbs[] = {
     {.name = "create",
      .words = "[VOLUME] TARGET|-",
      .summary = "back up a volume, in full or incrementally",
-     .text = "TARGET is a directory, a store s3:NAME of the cell, or s3://BUCKET/PREFIX.",
-     .details = "A directory is for backups only: on another disk, or in a mount of another cell's "
+     .text = "TARGET is DIR, s3:NAME or s3://BUCKET/PREFIX.",
+     .details = "s3:NAME is a store of the cell. A directory is for backups only: on another disk, "
+                "or in a mount of another cell's "
                 "volume. Several volumes can share a target. With -, a full backup goes to "
                 "standard output, whatever --json says. VOLUME can also be the home of a local "
                 "volume.",
