@@ -107,7 +107,7 @@ class Records(volume.Case):
                 ('load db', b'name,city\nanna,Oslo\n', 1, 'line 1: this row looks like a header'),
                 ('load new missing', b'', 1, 'missing cannot be read'),
                 ('load new .', b'', 1, 'Is a directory'),
-                ('load text db', b'', 1, 'is not UTF-8'),
+                ('load text db', b'', 1, 'there is a zero byte; save the file as UTF-8'),
                 ('put text a 1', b'', 1, 'not an SQLite database'),
                 ('put other a 1', b'', 1, "no table 'records'"),
                 ('put . a 1', b'', 1, 'not a regular file'),

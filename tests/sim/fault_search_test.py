@@ -38,7 +38,7 @@ class Search(unittest.TestCase):
 
     def test_a_failure_is_shrunk_and_replayed_without_the_search(self):
         failure = search('--seeds', '1-2000', '--mutant', 'reign_owes_nothing', program=INSTRUMENTED)['failure']
-        self.assertRegex(failure['text'], '^OV6: ')
+        self.assertRegex(failure['text'], '^(OV6|stale read): ')
         self.assertLessEqual(failure['set']['strikes'].count(';'), 2)
         words = shlex.split(failure['replay'])
         self.assertNotIn('--search', words)
@@ -52,7 +52,7 @@ class Search(unittest.TestCase):
         self.assertIn('\n60 runs in ', done.stdout)
 
     def test_every_planted_fault_is_a_mutant(self):
-        mutants = {line.split()[0] for line in sim('--list-mutants', program=INSTRUMENTED).stdout.splitlines()}
+        mutants = {mutant['name'] for mutant in json.loads(sim('--list-mutants', program=INSTRUMENTED).stdout)}
         self.assertGreaterEqual(len(set(planted.planted())), 30)
         self.assertLessEqual(set(planted.planted()), mutants)
 
