@@ -611,9 +611,9 @@ See _docs/operate/backup.md_.
 		for s3://: the access keys, as in pactfs s3 create
 
 *pactfs backup create* [_VOLUME_] _TARGET_|-
-	Back up a volume, in full or incrementally. TARGET is a directory, a store s3:NAME of the cell, or s3://BUCKET/PREFIX.
+	Back up a volume, in full or incrementally. TARGET is DIR, s3:NAME or s3://BUCKET/PREFIX.
 
-	A directory is for backups only: on another disk, or in a mount of another cell's volume. Several volumes can share a target. With -, a full backup goes to standard output, whatever *--json* says. VOLUME can also be the home of a local volume.
+	s3:NAME is a store of the cell. A directory is for backups only: on another disk, or in a mount of another cell's volume. Several volumes can share a target. With -, a full backup goes to standard output, whatever *--json* says. VOLUME can also be the home of a local volume.
 
 	*--where* _SELECTOR_
 		instead of VOLUME: all volumes whose labels match (can be repeated)
