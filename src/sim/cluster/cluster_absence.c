@@ -113,14 +113,15 @@ void absence_fault(struct cluster_agent *agent, enum fault_kind kind, bool begin
                           absence->outages > 0);
         return;
     }
-    /* A session whose OPEN had no answer yet is left behind, like that of a dead client. */
+    /* A session whose OPEN had no answer yet is left behind. After a failover it may hold any
+     * inode, until it expires. */
     if (begins && !absence->downs && !remote_session(agent->stack.remote))
-        cluster->mounts.dead_may_hold = cluster->inos;
+        cluster->mounts.dead_may_hold = UINT32_MAX;
     if (begins && absence->downs++ == 0)
         agent_kill(agent);
     if (begins && kind == FAULT_CLIENT_DEATH)
         die(agent, (enum successor)(strength % SUCCESSORS));
-    if (kind == FAULT_CLIENT_DEATH)
+    if (kind == FAULT_CLIENT_DEATH && cluster->mounts.dead_may_hold < cluster->inos)
         cluster->mounts.dead_may_hold = cluster->inos;
     if (!begins && --absence->downs == 0)
         agent_start(agent);
