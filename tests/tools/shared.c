@@ -229,7 +229,9 @@ static bool gate_execute(struct executor *executor, struct request *request)
 static bool gate_sync(struct executor *executor, struct request *request)
 {
     struct gate *gate = (struct gate *)(void *)executor;
-    return gate->stuck ? hold(gate, request) : replica_sync(gate->replica, request);
+    /* The sync of umount(8) waits only for unsent changes, and a side here never has any. */
+    const bool waits = gate->stuck && !request->target.peeks;
+    return waits ? hold(gate, request) : replica_sync(gate->replica, request);
 }
 
 static bool gate_has_room(const struct executor *executor)
