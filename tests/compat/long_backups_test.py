@@ -54,10 +54,10 @@ class Release06(Fixture, unittest.TestCase):
     def test_the_timelines_tell_the_histories_apart(self):
         target = [f'{self.top}/histories']
         self.start('work')
-        added = long_backups.add_file_and_back_up(self.node, 'added')
+        added = long_backups.add_file_and_back_up(self.node, 'added', '--no-snapshots')  # an older snapshot would begin a new chain
         self.assertEqual((added['number'], added['whole']), (3, False))
         self.assertEqual({'lost', 'kept', 'added'} & set(os.listdir(self.restore(target, 'newest'))), {'kept', 'added'})
-        long_backups.add_file_and_back_up(self.node, 'last', '--keep', '1')
+        long_backups.add_file_and_back_up(self.node, 'last', '--no-snapshots', '--keep', '1')
         first = json.loads(self.node.run('backup', 'list', *target, '--json'))['backups'][0]
         self.assertEqual(first['number'], 1)
         self.assertEqual((self.restore(target, 'other', '--at', f'@{first["made"] + 0.001:.3f}') / 'lost').read_bytes(), b'lost')

@@ -304,6 +304,8 @@ class Restart(site.Case):
             prepare()
             self.node.crash_mount(self.here)
             self.assertRaises(OSError, locked.write, b'unprotected')
+            self.assertRaises(OSError, plain.write, b'unprotected')
+            fcntl.lockf(locked, fcntl.LOCK_UN)
             plain.write(b'goes on')
         self.assertEqual([site.read(f'{self.there}/{name}') for name in ('locked', 'plain')], [b'', b'goes on'])
 
