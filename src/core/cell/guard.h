@@ -21,7 +21,8 @@
  *        the replica may hear of its fence only afterwards.
  *   GU4  A witness forgets committed changes that the volume has lost only after it was preserved.
  *   GU5  The home notes, outside the replica's directory, how far its store has committed changes
- *        on the disk. A store that ends before that has been restored alone, and is fenced.
+ *        on the disk; after an orderly stop, where its log ends. A store that ends before that has
+ *        been restored alone, and is fenced.
  */
 #ifndef PACTFS_CELL_GUARD_H
 #define PACTFS_CELL_GUARD_H
@@ -92,6 +93,9 @@ void guard_free(struct guard *guard);
 
 /* For rm_options.guard, right before rm_new. */
 struct rm_guard *guard_attach(struct guard *guard, struct store *store);
+/* GU5: the replica manager has stopped, and the store is still open. */
+void guard_note_stop(struct guard *guard, const struct replica_manager *manager,
+                     struct store *store);
 /* The store is being opened or closed. */
 void guard_reset(struct guard *guard);
 /* The registry's view may have changed. */

@@ -91,8 +91,14 @@ void guard_keep_progress(struct guard *guard, uint64_t time)
 /* GU5. An empty store is copied anyway. */
 static void fence_if_restored(struct guard *guard, struct stamp last)
 {
-    if (!guard->options.ops->keep_progress || !last.time || last.time >= guard->progress)
+    const uint64_t committed = guard->face.lineage->committed.time;
+    if (!guard->options.ops->keep_progress || !last.time)
         return;
+    if (last.time >= guard->progress) {
+        if (last.time == guard->progress && committed < last.time)
+            guard_keep_progress(guard, committed); /* a state transfer may discard the rest */
+        return;
+    }
     guard->options.ops->say(guard->options.ctx,
                             "the replica lacks changes that it has had, as after a restore");
     guard->face.fenced = FENCE_OLD_HOME; /* also if the disk refuses it */
@@ -151,15 +157,19 @@ static bool waits(struct incarnation_user *user)
            !facts.gone && !facts.record->deleted;
 }
 
+/* A witness reports the primary's stamps, and its store has those of its own clock. */
+static bool has_changes(const struct rm_status *status)
+{
+    return status->whole && status->role != RM_WITNESS;
+}
+
 void guard_note_progress(struct guard *guard, const struct guard_facts *facts)
 {
     struct rm_status status = status_of(facts);
     const struct stamp safe =
         stamp_less(status.committed, status.durable) ? status.committed : status.durable;
-    /* A witness reports the primary's stamps, and its store has those of its own clock. */
-    const bool has_changes = status.whole && status.role != RM_WITNESS;
-    if (facts->state == REPLICA_OPEN && has_views(facts) && (!has_changes || safe.time))
-        guard_keep_progress(guard, has_changes ? safe.time : 0); /* GU5 */
+    if (facts->state == REPLICA_OPEN && has_views(facts) && (!has_changes(&status) || safe.time))
+        guard_keep_progress(guard, has_changes(&status) ? safe.time : 0); /* GU5 */
     if (!status.member || !has_views(facts))
         return;
     if (status.fenced == FENCE_NONE && status.view.number != guard->seen_view)
@@ -168,6 +178,17 @@ void guard_note_progress(struct guard *guard, const struct guard_facts *facts)
         incarnation_wrote(guard->options.incarnation);
     guard->seen_last = status.last;
     guard->seen_view = status.view.number;
+}
+
+void guard_note_stop(struct guard *guard, const struct replica_manager *manager,
+                     struct store *store)
+{
+    const struct guard_facts facts = guard_recall(guard);
+    struct rm_status status;
+    rm_status(manager, &status);
+    if (has_views(&facts) && has_changes(&status) &&
+        stamp_equal(status.durable, store_last_stamp(store)))
+        guard_keep_progress(guard, status.durable.time); /* GU5 */
 }
 
 static void progress_due(struct env_timer *timer)

@@ -110,7 +110,9 @@ static void close_store(struct host *host)
 
 static void manager_stopped(void *ctx)
 {
-    close_store(ctx);
+    struct host *host = ctx;
+    guard_note_stop(host->guard, host->manager, host->store);
+    close_store(host);
 }
 
 static void stop(struct host *host)
