@@ -167,20 +167,14 @@ static void restore_registry(struct cluster_accidents *a)
         sim_registry_set(a->cluster->registry, a->saved[i].key, a->saved[i].value);
 }
 
-/* Such a home is fenced again at its next start, even if its replica has just caught up. */
-static bool is_outdated(struct cluster *cluster, const struct cluster_node *node)
-{
-    const struct incarnation_home home = home_on_disk(node->base.disk);
-    return incarnation_outdates(home_registered(&cluster->homes, node->number), &home);
-}
-
 /* From the last accident: until then the registry may not say which replicas have all changes. */
 static bool has_recovered(struct cluster *cluster)
 {
     (void)cluster_has_other(cluster, cluster->nodes); /* it looks at `lost` anew */
     for (uint32_t i = 0; i < cluster->node_count; i++)
-        if (cluster->nodes[i].lost || home_is_fenced(cluster->nodes[i].base.disk) ||
-            is_outdated(cluster, &cluster->nodes[i]))
+        if (cluster->nodes[i].lost ||
+            home_restarts_fenced(&cluster->homes, cluster->nodes[i].number,
+                                 cluster->nodes[i].base.disk))
             return false;
     return true;
 }

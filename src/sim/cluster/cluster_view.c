@@ -32,7 +32,7 @@ static void look_at_lost(struct cluster_node *node, const struct view *view)
         return;
     rm_status(node->base.manager, &status);
     if (status.member && !status.leads && status.view.number == view->number && !status.fenced &&
-        !home_is_fenced(node->base.disk))
+        !home_restarts_fenced(&node->cluster->homes, node->number, node->base.disk))
         node->lost = false;
 }
 

@@ -61,9 +61,12 @@ static enum fence_cause kept_fence(const struct sim_disk *disk)
     return (enum fence_cause)cause;
 }
 
-bool home_is_fenced(const struct sim_disk *disk)
+bool home_restarts_fenced(const struct sim_homes *homes, uint32_t number,
+                          const struct sim_disk *disk)
 {
-    return kept_fence(disk) != FENCE_NONE;
+    const struct incarnation_home home = home_on_disk(disk);
+    return kept_fence(disk) != FENCE_NONE ||
+           incarnation_outdates(home_registered(homes, number), &home);
 }
 
 /* --- the guard's facts and effects --- */

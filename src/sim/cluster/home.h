@@ -91,6 +91,8 @@ void home_renew(struct sim_home *home);
 
 struct incarnation_id home_registered(const struct sim_homes *homes, uint32_t number);
 struct incarnation_home home_on_disk(const struct sim_disk *disk);
-bool home_is_fenced(const struct sim_disk *disk);
+/* An outdated home is fenced at its next start, even if its replica has just caught up. */
+bool home_restarts_fenced(const struct sim_homes *homes, uint32_t number,
+                          const struct sim_disk *disk);
 
 #endif

@@ -5,7 +5,8 @@
  * restored, cloned or emptied is excused from OV1, OV2 and OV7 until it has caught up.
  *
  * Invariants
- *   OV1  Every member of the registry's view holds every acknowledged record on its disk.
+ *   OV1  Every member of the registry's view holds every acknowledged record on its disk. So does
+ *        every member of a proposed view that the registry may still accept.
  *   OV2  A primary's commit point, and each position that it counts for a member, are records of
  *        its own log. That member holds them.
  *   OV3  The acknowledged records form one chain, and a primary that serves holds all of it.
@@ -40,10 +41,7 @@ static bool judges_members(const struct observer *o)
 
 static bool restarts_fenced(const struct observer *o, const struct observed *r)
 {
-    const struct sim_disk *disk = process_of(o, r)->base.disk;
-    const struct incarnation_home home = home_on_disk(disk);
-    return home_is_fenced(disk) ||
-           incarnation_outdates(home_registered(&o->cluster->homes, r->number), &home);
+    return home_restarts_fenced(&o->cluster->homes, r->number, process_of(o, r)->base.disk);
 }
 
 /* --- one replica --- */
@@ -54,6 +52,25 @@ static void check_caches(struct observer *o, const struct observed *primary)
     for (uint32_t i = 0; i < o->cluster->agent_count; i++)
         if (lease_lasts(o, i) && remote_is_idle(o->cluster->agents[i].stack.remote))
             agent_check_cache(&o->cluster->agents[i], process_of(o, primary)->base.store);
+}
+
+/* OV1 */
+static bool lacks_records(const struct observer *o, const struct observed *r)
+{
+    const uint32_t stored = r->env ? r->durable : r->last; /* at most, if it is down */
+    return judges_members(o) && !r->excused && !holds(o, stored, o->acknowledged);
+}
+
+static void check_proposed(void *ctx, struct bytes value)
+{
+    struct observer *o = ctx;
+    struct view view;
+    if (!value.data || record_decode_view(value, &view) != OK)
+        return;
+    EACH_REPLICA (o, r)
+        if (view_has(&view, r->number) && lacks_records(o, r))
+            BROKEN(o, "OV1: node %u may still become a member, but lacks acknowledged records",
+                   r->index);
 }
 
 /* OV2, OV3 */
@@ -67,6 +84,7 @@ static void advance_chain(struct observer *o, const struct observed *r)
     else if (judges_records(o) && !holds(o, committed, o->acknowledged))
         BROKEN(o, "OV3: node %u commits a record in place of an acknowledged one", r->index);
     o->acknowledged = committed;
+    sim_registry_pending(o->cluster->registry, o->view_key, check_proposed, o);
     run_trigger(o->run, TRIGGER_COMMIT, r->index);
     if (o->judges && r->probe.serves && o->cluster->contract.access != ACCESS_REMOTE)
         check_caches(o, r);
@@ -196,9 +214,7 @@ void check_all(struct observer *o)
     EACH_REPLICA (o, r) {
         if (r->probe.serves)
             check_serving(o, r, &serving);
-        const uint32_t stored = r->env ? r->durable : r->last; /* at most, if it is down */
-        if (judges_members(o) && !r->excused && !holds(o, stored, o->acknowledged) &&
-            view_has(&o->view, r->number))
+        if (lacks_records(o, r) && view_has(&o->view, r->number))
             BROKEN(o, "OV1: node %u is a member, but lacks acknowledged records", r->index);
     }
     if (o->run->healed && !o->recovered)

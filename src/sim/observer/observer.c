@@ -200,6 +200,7 @@ struct observer *observer_new(struct cluster *cluster)
     o->root = store_last_stamp(primary->base.store);
     o->acknowledged = record_tree_add(&o->records, o->root, RECORD_UNKNOWN);
     o->count = cluster->node_count;
+    record_key_uuid(o->view_key, "view", cluster->identity.uuid);
     (void)cluster_view(cluster, &o->view); /* a cluster at rest has one */
     for (uint32_t i = 0; i < o->count; i++) {
         struct observed *r = &o->replicas[i];

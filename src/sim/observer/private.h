@@ -45,6 +45,7 @@ struct observer {
     uint32_t acknowledged; /* the last record that a primary has found committed */
     struct stamp root;
     struct view view; /* the registry's */
+    char view_key[REGISTRY_KEY_MAX + 1];
     uint64_t revision;
     uint32_t replaced_primary; /* of the view before */
     uint32_t former;           /* the last primary that was another node; or 0 */

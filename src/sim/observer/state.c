@@ -63,6 +63,7 @@ static uint64_t with_surroundings(const struct observer *o, const struct observe
     const struct cluster_node *node = &o->cluster->nodes[r->index];
     const bool flags[] = {
         r->probe.stopping,
+        r->probe.has_flushes,
         r->probe.proposal != PROPOSAL_NONE && r->probe.proposed.count > o->view.count,
         r->probe.proposal != PROPOSAL_NONE && (node->registry_cut || node->registry_held),
         r->env && r->probe.view + 1 < o->view.number,

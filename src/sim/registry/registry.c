@@ -179,11 +179,28 @@ static void committed(struct sim_registry *service, const struct registry_write 
     watches_wake(service);
 }
 
-enum err service_change(struct sim_registry *service, struct call *call)
+static bool accepts(const struct sim_registry *service, const struct call *call)
 {
     for (size_t i = 0; i < call->condition_count; i++)
         if (!holds(service, &call->conditions[i]))
-            return ERR_CONFLICT;
+            return false;
+    return true;
+}
+
+void sim_registry_pending(const struct sim_registry *service, const char *key,
+                          void (*each)(void *ctx, struct bytes value), void *ctx)
+{
+    for (const struct connection *c = service->connections; c; c = c->next)
+        for (const struct call *call = c->calls; call; call = call->next)
+            for (size_t i = 0; call->under_way && i < call->write_count; i++)
+                if (strcmp(call->writes[i].key, key) == 0 && accepts(service, call))
+                    each(ctx, call->writes[i].value);
+}
+
+enum err service_change(struct sim_registry *service, struct call *call)
+{
+    if (!accepts(service, call))
+        return ERR_CONFLICT;
     call->revision = ++service->revision;
     for (size_t i = 0; i < call->write_count; i++) {
         write_one(service, &call->writes[i], call->connection);

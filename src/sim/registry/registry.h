@@ -69,6 +69,10 @@ void sim_registry_set_base(struct sim_registry *service, uint64_t base);
 /* Commits these writes at once; none is leased. */
 void sim_registry_put(struct sim_registry *service, const struct registry_write *writes,
                       size_t count);
+/* Calls `each` with the values for `key` in the changes that are on their way, and that the service
+ * would accept now. */
+void sim_registry_pending(const struct sim_registry *service, const char *key,
+                          void (*each)(void *ctx, struct bytes value), void *ctx);
 /* The value as the service has it; false: there is no such key. Valid until the next step. */
 bool sim_registry_peek(const struct sim_registry *service, const char *key, struct bytes *value,
                        uint64_t *revision);

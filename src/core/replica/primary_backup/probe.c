@@ -55,6 +55,9 @@ void primary_probe(const struct replica_manager *rm, struct primary_probe *out)
     out->yields = p->group.yields;
     out->stopping = p->group.stopping;
     out->resigned = p->resigned || (p->primary_resigned && p->group.view.primary == p->self);
+    out->has_flushes = false;
+    for (uint32_t i = 0; p->part == PART_CANDIDATE && i < p->peer_count; i++)
+        out->has_flushes |= p->peers[i].flushed;
     out->outwaits = now_ns(p) < p->serves_from;
     out->owes = p->part == PART_PRIMARY && clients_owe_leases(p->clients);
     probe_followers(p, out);

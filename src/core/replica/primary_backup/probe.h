@@ -19,8 +19,9 @@ struct primary_probe {
     enum probe_proposal proposal;
     struct view proposed; /* set only with a proposal */
     bool whole, serves, writes, frozen, fenced, forgot, yields, stopping, resigned;
-    bool outwaits; /* L9: nobody can see its records yet */
-    bool owes;     /* changes wait for the leases of earlier primaries */
+    bool has_flushes; /* a candidate: another member has given it its records */
+    bool outwaits;    /* L9: nobody can see its records yet */
+    bool owes;        /* changes wait for the leases of earlier primaries */
     /* Of a primary: the positions by which it commits. */
     uint32_t follower_count;
     struct probe_follower {
