@@ -118,6 +118,7 @@ enum err clients_found(struct clients *c)
 
 void clients_reign(struct clients *c)
 {
+    c->term_began = store_last_stamp(c->store);
     lessees_forget_all(c);
     c->server->load(c);
     client_leases_reign(c);

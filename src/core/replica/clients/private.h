@@ -69,7 +69,8 @@ struct clients {
     uint32_t record_bytes, spill_bytes; /* of a transaction: see rm_options */
     uint64_t transaction_bytes;         /* of all, likewise */
     struct arena replies;
-    struct author author; /* node 0: nobody's */
+    struct author author;    /* node 0: nobody's */
+    struct stamp term_began; /* the last record before this term */
 
     struct sessions sessions;
     uint32_t session_count;

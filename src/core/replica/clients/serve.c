@@ -506,6 +506,19 @@ static void cover_earlier_records(struct call *call)
         request->seen = store_last_stamp(call->clients->store);
 }
 
+/* session.c, I6. False: the client has to ask again. A full disk must still be able to say so,
+ * and only a failed transaction is repeated as a new request. */
+static bool settle_failure(struct call *call)
+{
+    struct clients *c = call->clients;
+    if (!call->change || call->kind != CALL_LEADER || call->request.err == OK ||
+        stamp_less(c->term_began, c->group->committed))
+        return true;
+    const enum err err = session_mark_term(c, call->session);
+    call->request.seen = store_last_stamp(c->store);
+    return err == OK || !fs_settles(call->request.op.code);
+}
+
 /* The answer to a change that changed nothing has no record; it is kept for this reign (session.c,
  * I2). */
 static void keep_in_memory(struct call *call)
@@ -591,6 +604,10 @@ void call_executed(struct call *call)
         call_redirect(call);
         if (!near)
             c->group->ops->resign(c->group);
+        return;
+    }
+    if (!settle_failure(call)) {
+        call_redirect(call);
         return;
     }
     if (call->change && call->kind != CALL_OWN) {

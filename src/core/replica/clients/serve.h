@@ -118,6 +118,8 @@ struct object_key session_key(uint64_t id, uint64_t slot);
 /* An object of the session, in a record of its own; `frees` as with replica_commit. AGAIN: the
  * store has stopped, and the scheme has been told. */
 enum err session_put(struct clients *c, uint64_t id, uint64_t slot, struct bytes value, bool frees);
+/* I6: if this term has no record yet, writes the mark of that session again. */
+enum err session_mark_term(struct clients *c, uint64_t id);
 enum err session_commit(struct clients *c, const struct write_set *writes, bool frees);
 
 /* serve.c */

@@ -19,6 +19,9 @@
  *   I5  A parked request ends without effect when its slot is used again, as after a restart of
  *       the client. It may be waiting for a lease or a delegation, which the client returns only
  *       after the new request.
+ *   I6  The failure of a change is answered behind a record of this term. An earlier primary may
+ *       have made that change without acknowledging it, and a log without such a record can still
+ *       give way to that primary's (core/replica/succession.h, SU2).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -54,6 +57,22 @@ enum err session_put(struct clients *c, uint64_t id, uint64_t slot, struct bytes
 {
     struct write write = {.action = WRITE_PUT, .key = session_key(id, slot), .value = value};
     return session_commit(c, &(struct write_set){&write, 1}, frees);
+}
+
+enum err session_mark_term(struct clients *c, uint64_t id)
+{
+    struct object_version mark;
+    if (!stamp_equal(store_last_stamp(c->store), c->term_began))
+        return OK;
+    enum err err = store_get(c->store, session_key(id, SESSION_MARK), STAMP_MAX, &mark);
+    if (err != OK || !mark.present)
+        return err;
+    arena_reset(&c->replies);
+    mark.value.data = arena_copy(&c->replies, mark.value.data, mark.value.len);
+    err = session_put(c, id, SESSION_MARK, mark.value, true);
+    if (err == OK)
+        c->group->ops->recorded(c->group);
+    return err;
 }
 
 struct session *session_find(struct clients *c, uint64_t id)
