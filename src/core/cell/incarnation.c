@@ -283,7 +283,7 @@ static void begin_writing(struct incarnation *i)
     struct env *env = i->options.env;
     struct incarnation_id last = is_outdated(i) ? i->newer : i->home.next;
     uint64_t number = last.number > i->home.next.number ? last.number : i->home.next.number;
-    INVARIANT(i->state == INCARNATION_IDLE && i->known);
+    INVARIANT(i->state == INCARNATION_IDLE && (i->known || is_outdated(i)));
     i->written = (struct incarnation_home){last, {number + 1, env->ops->random(env)}};
     INVARIANT(!incarnation_outdates(last, &i->written)); /* IC1 */
     for (const struct incarnation_user *user = i->users; user; user = user->next)
@@ -369,13 +369,19 @@ static void watch_caught_up(struct registry_watch *watch)
 
 /* --- advancing --- */
 
+/* IC7 */
+static bool is_urgent(const struct incarnation *i)
+{
+    return is_outdated(i) && i->need != NEED_NONE &&
+           (!i->unwritable || has_passed(i, i->wrote_ns, SOON_NS));
+}
+
 static bool is_due(const struct incarnation *i)
 {
     if (!has_passed(i, i->wrote_ns, SOON_NS))
         return false;
     if (is_outdated(i)) /* IC4 */
-        return i->need != NEED_NONE ||
-               (has_passed(i, i->outdated_ns, HOLD_NS) && !i->suspects && !any_waits(i));
+        return has_passed(i, i->outdated_ns, HOLD_NS) && !i->suspects && !any_waits(i);
     /* A clone may have the same `next`, so each process draws its own. */
     return !i->drawn || i->need == NEED_SOON ||
            (i->need == NEED_LATER &&
@@ -386,9 +392,11 @@ static void step(struct env_timer *timer)
 {
     struct incarnation *i = OWNER(timer, struct incarnation, timer);
     i->options.env->ops->timer_start(i->options.env, timer, TICK_NS);
-    if (!tell_users(i) || !i->known || i->state != INCARNATION_IDLE)
+    if (!tell_users(i) || i->state != INCARNATION_IDLE || !(i->known || is_urgent(i)))
         return;
-    if (is_outdated(i) || i->registered.number == i->home.next.number) {
+    if (is_urgent(i)) {
+        begin_writing(i);
+    } else if (is_outdated(i) || i->registered.number == i->home.next.number) {
         if (is_due(i))
             begin_writing(i);
     } else if (has_passed(i, i->swapped_ns, SOON_NS)) {

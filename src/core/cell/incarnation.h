@@ -20,6 +20,8 @@
  *   IC6  The registry may answer before the nodes of its members do. It is *unverified* until this
  *        node has met a majority of them, and each that is connected. After a meeting, and after
  *        its first answer, it stays so until a replica could have corrected an old view (guard.h).
+ *   IC7  An outdated home writes a new incarnation as soon as a replica has caught up, even without
+ *        the registry. Until then a restart would fence that replica again.
  *
  * An image that was taken since the last advance is not detected, nor a home that has taken the
  * whole registry back with it. The lineages then preserve the newer replicas (guard.h).

@@ -179,6 +179,7 @@ void manager_view(struct manager *m, uint64_t number, uint32_t primary, uint32_t
     if (!m->has_clone && !p->votes && p->part == PART_PRIMARY && primary == SELF) {
         p->proposal.active = true; /* else the view would be a clone's: fence.h, FC3 */
         p->proposal.view = m->view;
+        p->fence.proposed = number;
     }
     if (m->watch)
         m->watch->changed(m->watch, item(m));

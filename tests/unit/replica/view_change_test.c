@@ -146,7 +146,7 @@ static void fenced_candidate_asks_the_members_again(void **state)
     manager_incarnation(m, FENCE_CLONE);
     answer_flush(m, life); /* it was on its way */
     m->away = false;
-    manager_pass(m, FAILOVER / 2);
+    manager_pass(m, FAILOVER * 3 / 4);
     assert_int_equal(m->view.number, number);
     answer_flush(m, manager_got(m, 3, MESSAGE_FLUSH)->flush.life);
     manager_pass(m, HEARTBEAT);
@@ -162,6 +162,57 @@ static void fenced_backup_waits_out_the_lease_of_its_clone(void **state)
     manager_incarnation(m, FENCE_CLONE);
     manager_pass(m, FAILOVER * 2 / 5);
     assert_int_equal(primary_part(m->manager), PART_BACKUP);
+}
+
+static void fenced_candidate_waits_out_the_lease_of_its_clone(void **state)
+{
+    struct manager *m = *state;
+    const uint64_t number = m->view.number + 1;
+    m->alive[2] = false;
+    m->away = true;
+    manager_view(m, number, 2, BOTH | 1u << 3);
+    manager_pass(m, FAILOVER * 3 / 4);
+    manager_incarnation(m, FENCE_CLONE);
+    m->away = false;
+    manager_pass(m, 2 * HEARTBEAT);
+    answer_flush(m, manager_got(m, 3, MESSAGE_FLUSH)->flush.life);
+    manager_pass(m, HEARTBEAT);
+    assert_int_equal(m->view.number, number);
+    manager_pass(m, FAILOVER / 2);
+    assert_int_equal(m->view.primary, SELF);
+}
+
+/* FC11 */
+static void equal_view_of_a_clone_is_not_its_own(void **state)
+{
+    struct manager *m = *state;
+    m->holds = m->has_clone = true;
+    manager_give(m, 2, &(struct message){.kind = MESSAGE_RESIGN});
+    manager_pass(m, FAILOVER / 2);
+    assert_int_equal(m->proposed.number, m->view.number + 1);
+    manager_view(m, m->proposed.number, SELF, 1u << SELF);
+    assert_int_equal(primary_part(m->manager), PART_PRIMARY);
+    manager_incarnation(m, FENCE_CLONE);
+    assert_int_not_equal(primary_part(m->manager), PART_PRIMARY);
+}
+
+/* I6 of clients/session.c */
+static void failure_waits_for_a_record_of_its_term(void **state)
+{
+    struct manager *m = *state;
+    const struct asked commit = {.serial = 1, .op = {.code = FS_COMMIT, .txn = 7}};
+    struct message reply;
+    manager_view(m, m->view.number + 1, 2, BOTH);
+    manager_view(m, m->view.number + 1, SELF, BOTH);
+    manager_pass(m, 2 * FAILOVER);
+    const struct stamp began = store_last_stamp(m->store);
+    m->takes[2] = false;
+    manager_ask(m, &commit);
+    manager_pass(m, HEARTBEAT);
+    assert_false(manager_reply(m, &commit, &reply));
+    m->takes[2] = true;
+    assert_int_equal(manager_do(m, &commit, NULL), ERR_SNAPSHOT_GONE);
+    assert_true(stamp_compare(began, m->has[2]) < 0);
 }
 
 /* FC10 */
@@ -318,6 +369,9 @@ int view_change_run(void)
         TEST(primary_of_too_few_reads_only_with_the_registry),
         TEST(fenced_candidate_asks_the_members_again),
         TEST(fenced_backup_waits_out_the_lease_of_its_clone),
+        TEST(fenced_candidate_waits_out_the_lease_of_its_clone),
+        TEST(equal_view_of_a_clone_is_not_its_own),
+        TEST(failure_waits_for_a_record_of_its_term),
         TEST(proposal_from_before_a_fence_does_not_end_it),
         TEST(hand_over_waits_for_inherited_leases),
         TEST(overtaken_hand_over_ends_no_leases),

@@ -351,6 +351,22 @@ static void confirmed_primary_is_not_fenced(void **state)
     assert_true(would_vote(m));
 }
 
+/* FC8 of fence.h */
+static void outdated_home_stands_in_no_election(void **state)
+{
+    struct manager *m = *state;
+    follow_2(m, 5);
+    m->guard.face.standing.outdated = true;
+    manager_incarnation(m, FENCE_NONE);
+    manager_forget(m);
+    manager_pass(m, 5 * FAILOVER);
+    assert_null(manager_got(m, 3, MESSAGE_FLUSH));
+    m->guard.face.standing.outdated = false;
+    manager_incarnation(m, FENCE_NONE);
+    manager_pass(m, FAILOVER);
+    assert_non_null(manager_got(m, 3, MESSAGE_FLUSH));
+}
+
 static void pause_for_a_clone(struct manager *m)
 {
     sim_pause(m->env);
@@ -827,6 +843,7 @@ int voting_run(void)
         TEST(other_log_does_not_count),
         FENCE(fenced_replica_takes_no_part_in_elections),
         FENCE(confirmed_primary_is_not_fenced),
+        FENCE(outdated_home_stands_in_no_election),
         FENCE(paused_replica_asks_the_registry_before_it_votes),
         TEST(no_vote_while_the_primary_has_a_lease),
         cmocka_unit_test(no_stamp_is_given_twice),

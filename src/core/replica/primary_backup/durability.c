@@ -137,7 +137,7 @@ void durability_recovered(struct primary *p)
     if (p->durability.fenced) {
         tell(&p->group, "this replica has caught up, and no longer waits for %s",
              p->fence.cause == FENCE_CLONE ? "its clone" : "the others");
-        p->fence.caught_up = store_last_stamp(p->store);
+        fence_ends(p);
     }
     p->durability.forgot = p->durability.fenced = p->durability.doubts = false;
     p->durability.awaited_in = 0;

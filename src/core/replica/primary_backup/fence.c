@@ -45,6 +45,19 @@ void fence_keep(struct primary *p)
         fence->kept = needed;
 }
 
+void fence_ends(struct primary *p)
+{
+    INVARIANT(p->durability.fenced);
+    p->fence.caught_up = store_last_stamp(p->store);
+    if (!p->fence.kept) /* else fence_keep says so, once the disk has those records */
+        (void)p->group.guard->keep_fenced(p->group.guard, FENCE_NONE);
+}
+
+bool fence_would_return(const struct primary *p)
+{
+    return p->fence.kept || p->fence.standing.outdated;
+}
+
 struct registry_condition fence_condition(const struct primary *p)
 {
     INVARIANT(p->fence.standing.compared); /* FC1 */
@@ -53,9 +66,8 @@ struct registry_condition fence_condition(const struct primary *p)
 
 bool fence_lets_propose(const struct primary *p, const struct view *view)
 {
-    const bool restarts_fenced = p->fence.kept || p->fence.standing.outdated;
     return p->fence.standing.compared &&
-           (view->count > 1 || !restarts_fenced || MUTANT(outdated_home_stays_alone));
+           (view->count > 1 || !fence_would_return(p) || MUTANT(outdated_home_stays_alone));
 }
 
 bool fence_defers(const struct primary *p, const struct view *next)

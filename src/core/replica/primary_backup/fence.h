@@ -20,12 +20,14 @@
  *        nothing: a node that was restored from the time when it was alone has its own registry.
  *   FC7  A fenced replica whose log has forked from an unfenced member's takes no part in the next
  *        view. Its clone earned its place, so a later stamp does not mean that it has more.
- *   FC8  A replica that a restart would find fenced proposes no view of itself alone. After that
- *        restart no member could form the next view.
+ *   FC8  A replica that a restart would find fenced proposes no view of itself alone, and stands in
+ *        no election. After that restart no member could form the next view.
  *   FC9  A fenced replica's records beyond an unfenced member's are never committed. They may be
  *        of an earlier term, and later terms have granted leases without them.
  *   FC10 A proposal from before a fence does not end it, because the registry may have accepted it
  *        before the clone ran. A primary with such a proposal acts as if restarted.
+ *   FC11 A view counts as the replica's own under FC3 only if the registry has answered so. Its
+ *        clone may have proposed an equal one.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_FENCE_H
 #define PACTFS_REPLICA_PRIMARY_FENCE_H
@@ -47,7 +49,7 @@ struct fence {
     enum fence_cause cause; /* of the last time */
     bool kept;              /* a restart would find the replica fenced */
     uint64_t appointed_in;  /* the last view from one of the sources in FC3 */
-    uint64_t proposed;      /* the last view that came from its own proposal */
+    uint64_t proposed;      /* the last view that came from its own proposal: FC11 */
     struct stamp caught_up; /* its last record when it ceased to be fenced */
     char key[REGISTRY_KEY_MAX + 1];
 };
@@ -57,6 +59,10 @@ void fence_begin(struct primary *p);
 void fence_stands(struct primary *p, enum fence_cause cause);
 /* FC4. A write that fails is repeated at the next call. */
 void fence_keep(struct primary *p);
+/* The replica has caught up. Its home may now take a new incarnation. */
+void fence_ends(struct primary *p);
+/* FC8: would a restart find the replica fenced? */
+bool fence_would_return(const struct primary *p);
 /* FC3, for a view that the replica has not proposed. */
 bool fence_admits_primary(const struct primary *p, uint64_t view);
 /* FC9: would this FLUSH get records from here that it must not have? */

@@ -160,7 +160,7 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
         looking && ((p->found.made && view->number == 1) || view->number == p->export.founded);
     /* Whom an earlier life of this node proposed, it does not know any more (durability.c, M4). */
     bool own = p->proposal.active && view_equal(view, &p->proposal.view);
-    if (own || founds)
+    if (founds)
         p->fence.proposed = view->number;
     if (own)
         p->proposal.confirmed_at = p->proposal.proposed_at;
@@ -212,7 +212,7 @@ static void fenced(struct primary *p)
     p->durability.fenced = true;
     if (p->part != PART_PRIMARY)
         durability_forget(p);
-    if (p->part == PART_BACKUP)
+    if (p->part != PART_PRIMARY)
         p->heard = now_ns(p); /* its clone may have renewed the primary's lease just now */
     if (p->part == PART_CANDIDATE || deposed)
         p->proposal.active = false; /* if it was accepted, L6 applies as after a restart */
@@ -308,6 +308,8 @@ static void change_done(struct registry_change *change)
     struct view view = p->proposal.view;
     p->proposal.sending = false;
     proposal_settled(p);
+    if (change->err == OK)
+        p->fence.proposed = view.number; /* FC11 */
     if (!p->proposal.active)
         return;
     if (change->err == OK) {
@@ -497,6 +499,13 @@ static uint64_t flush_stalled(struct primary *p)
     return now_ns(p) - since;
 }
 
+/* A backup waits as long before it becomes a candidate. This one was fenced only afterwards. */
+static bool owes_lease_of_clone(const struct primary *p)
+{
+    return p->durability.fenced && p->group.view.primary != p->self &&
+           p->heard > p->candidate_since && now_ns(p) - p->heard < p->timing.suspect;
+}
+
 void candidate_tick(struct primary *p)
 {
     uint64_t now = now_ns(p), waited = flush_stalled(p), margin = detector_margin(p);
@@ -515,6 +524,8 @@ void candidate_tick(struct primary *p)
         p->next_heartbeat = now + p->timing.heartbeat;
         ask_flush(p);
     }
+    if (owes_lease_of_clone(p))
+        return;
     struct view next = next_view(p);
     uint32_t expected = p->group.view.count - (p->group.view.primary == p->self ? 0 : 1);
     bool all = next.count >= expected;

@@ -126,7 +126,7 @@ void election_stand(struct primary *p)
         poll_load(p);
     if (!poll_has_us(p) || v->syncing || v->witness || abstains(p)) /* VW3, VA1 */
         return;
-    if (p->group.stopping) /* shutdown.h, SD4 */
+    if (p->group.stopping || fence_would_return(p)) /* shutdown.h, SD4; fence.h, FC8 */
         return;
     MARK(election);
     v->stands_for = outbid_next(p, last > p->group.view.number ? last : p->group.view.number);
