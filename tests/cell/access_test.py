@@ -214,6 +214,8 @@ class TwoNodes(Case):
             self.wait_for('its lock is free', lambda: error_of(fcntl.lockf, file, fcntl.LOCK_EX | fcntl.LOCK_NB) is None)
 
         admin.run('grant', 'create', 'work', '--machine', 'web')
+        self.wait_for('it is fenced by its lost lock', lambda: error_of(save, b / 'again', 'again') == 'EIO')
+        self.assertEqual(error_of(fcntl.lockf, of_a, fcntl.LOCK_UN), 'EIO')
         self.wait_for('the mount works again', lambda: error_of(save, b / 'again', 'again') is None)
         self.assertEqual((work / 'projects/b/again').read_text(), 'again')
 

@@ -305,7 +305,7 @@ class Restart(site.Case):
             self.node.crash_mount(self.here)
             self.assertRaises(OSError, locked.write, b'unprotected')
             self.assertRaises(OSError, plain.write, b'unprotected')
-            fcntl.lockf(locked, fcntl.LOCK_UN)
+            self.assertRaises(OSError, fcntl.lockf, locked, fcntl.LOCK_UN)  # it reports the loss, and ends the fence
             plain.write(b'goes on')
         self.assertEqual([site.read(f'{self.there}/{name}') for name in ('locked', 'plain')], [b'', b'goes on'])
 
