@@ -89,12 +89,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct fs_op notice = {
         .code = FS_UNLINK, .ino = FS_TOLD_INO, .flags = UINT32_MAX, .value = value};
     struct kept_notice kept;
+    struct unmade_notice unmade;
     struct reroute_notice reroute;
     struct copy_notice copied;
     if (copy_notice_decode(&notice, &copied))
         INVARIANT(copied.copy != 0 && copied.clock.len <= COPY_CLOCK_MAX);
     if (reroute_notice_decode(&notice, &reroute))
         INVARIANT(reroute.from != 0);
+    if (unmade_notice_decode(&notice, &unmade))
+        INVARIANT(unmade.name.len <= FS_NAME_MAX);
     if (kept_notice_decode(&notice, &kept))
         INVARIANT(kept.name.len <= FS_NAME_MAX);
     arena_free(&arena);

@@ -10,6 +10,7 @@
 #include "cli/conflicts/conflicts.h"
 #include "core/base/assert.h"
 #include "core/base/grow.h"
+#include "core/fs/snapshots.h"
 #include "core/replica/reconcile/replay.h"
 #include "core/wire/listings.h"
 
@@ -74,7 +75,10 @@ static enum err read_list(struct conflicts *c, uint32_t flags,
 static void name_paths(struct conflicts *c)
 {
     for (uint32_t i = 0; i < c->count; i++) {
-        const char *above = c->all[i].dir ? dir_path(&c->paths, c->all[i].dir) : NULL;
+        const uint64_t dir = c->all[i].dir;
+        const char *above = dir == FS_SNAPSHOTS_INO ? "/.snapshots"
+                            : dir                   ? dir_path(&c->paths, dir)
+                                                    : NULL;
         c->all[i].path = path_below(above, c->all[i].name);
     }
 }

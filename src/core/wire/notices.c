@@ -14,6 +14,7 @@
 #define MERGED   0x800u
 #define REROUTES 0x1000u
 #define COPIED   0x2000u /* since release 0.6 */
+#define UNMADE   0x4000u /* since release 0.7 */
 
 static struct fs_op encode(uint32_t flags, uint64_t number, struct bytes bytes)
 {
@@ -68,6 +69,19 @@ struct fs_op kept_notice_encode(const struct kept_notice *notice, struct arena *
     return encode(KEPT, 0, value);
 }
 
+struct fs_op unmade_notice_encode(const struct unmade_notice *notice, struct arena *arena)
+{
+    const size_t room = 21 + notice->name.len;
+    struct cursor c = cursor_over(arena_alloc(arena, room), room);
+    const struct bytes value = {c.at, room};
+    put_u64(&c, notice->dir);
+    put_u64(&c, notice->ino);
+    put_u32(&c, notice->node);
+    put_u8(&c, notice->fate);
+    put_bytes(&c, notice->name.data, notice->name.len);
+    return encode(UNMADE, 0, value);
+}
+
 struct fs_op reroute_notice_encode(const struct reroute_notice *notice, struct arena *arena)
 {
     const size_t room = 37;
@@ -110,6 +124,17 @@ bool kept_notice_decode(const struct fs_op *op, struct kept_notice *out)
     return !c.bad && out->name.len <= FS_NAME_MAX;
 }
 
+bool unmade_notice_decode(const struct fs_op *op, struct unmade_notice *out)
+{
+    struct cursor c = cursor_over(op->value.data, op->value.len);
+    out->dir = get_u64(&c);
+    out->ino = get_u64(&c);
+    out->node = get_u32(&c);
+    out->fate = get_u8(&c);
+    out->name = (struct bytes){c.at, cursor_left(&c)};
+    return is_notice(op, UNMADE) && !c.bad && out->name.len <= FS_NAME_MAX;
+}
+
 bool reroute_notice_decode(const struct fs_op *op, struct reroute_notice *out)
 {
     struct cursor c = cursor_over(op->value.data, op->value.len);
@@ -141,5 +166,5 @@ bool merge_notice_decode(const struct fs_op *op, struct merge_notice *out)
 
 bool is_salvage_notice(const struct fs_op *op)
 {
-    return is_notice(op, KEPT | MERGED | REROUTES | COPIED);
+    return is_notice(op, KEPT | MERGED | REROUTES | COPIED | UNMADE);
 }

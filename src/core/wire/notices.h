@@ -30,6 +30,14 @@ struct kept_notice {
     struct bytes name;
 };
 
+/* A salvage could not make a change of its node: it is listed. */
+struct unmade_notice {
+    uint64_t dir, ino;
+    uint32_t node;
+    uint8_t fate;      /* enum apart_fate */
+    struct bytes name; /* empty: whichever the inode has */
+};
+
 /* A salvage has copied a version of the file `from` into `to`. Open files follow. */
 struct reroute_notice {
     uint64_t from, to;
@@ -52,6 +60,7 @@ struct merge_notice {
 };
 
 struct fs_op kept_notice_encode(const struct kept_notice *notice, struct arena *arena);
+struct fs_op unmade_notice_encode(const struct unmade_notice *notice, struct arena *arena);
 struct fs_op reroute_notice_encode(const struct reroute_notice *notice, struct arena *arena);
 struct fs_op copy_notice_encode(const struct copy_notice *notice, struct arena *arena);
 struct fs_op merge_notice_encode(const struct merge_notice *notice);
@@ -61,9 +70,10 @@ struct fs_op expiry_notice_encode(const struct expiry_notice *notice);
 bool snapshot_notice_decode(const struct fs_op *op, struct snapshot_notice *out);
 bool expiry_notice_decode(const struct fs_op *op, struct expiry_notice *out);
 bool kept_notice_decode(const struct fs_op *op, struct kept_notice *out);
+bool unmade_notice_decode(const struct fs_op *op, struct unmade_notice *out);
 bool reroute_notice_decode(const struct fs_op *op, struct reroute_notice *out);
 bool copy_notice_decode(const struct fs_op *op, struct copy_notice *out);
 bool merge_notice_decode(const struct fs_op *op, struct merge_notice *out);
-bool is_salvage_notice(const struct fs_op *op); /* one of these four */
+bool is_salvage_notice(const struct fs_op *op); /* one of these five */
 
 #endif

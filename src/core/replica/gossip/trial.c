@@ -337,6 +337,22 @@ static void list_kept(struct journal *j, const struct apart_change *change,
     trace_put(&j->lab, 0, TRACE_TOLD | (hash & TRACE_HASH), &told);
 }
 
+/* Likewise. It names the salvage's node, in the form of an author. */
+static void list_unmade(struct journal *j, const struct apart_change *change,
+                        const struct unmade_notice *unmade)
+{
+    const struct trace told = {.when = {change->when.time, unmade->node << 16},
+                               .order = change->when.time,
+                               .ino = unmade->ino,
+                               .dir = unmade->dir,
+                               .name = unmade->name,
+                               .fate = unmade->fate};
+    const uint64_t about[] = {unmade->ino, unmade->node, unmade->fate};
+    const uint64_t hash =
+        checksum64(unmade->name.data, unmade->name.len, checksum64(about, sizeof about, 0));
+    trace_put(&j->lab, 0, TRACE_TOLD | (hash & TRACE_HASH), &told);
+}
+
 /* As version_reroute of reconcile/versions.h. */
 static void reroute(struct journal *j, const struct apart_change *change,
                     const struct reroute_notice *notice)
@@ -358,6 +374,7 @@ static enum err try_forgetting(struct journal *j, struct workspace *ws, struct s
 {
     const struct fs_op *op = &change->op;
     struct kept_notice kept;
+    struct unmade_notice unmade;
     struct reroute_notice rerouted;
     struct copy_notice copied;
     struct object_version version;
@@ -366,6 +383,8 @@ static enum err try_forgetting(struct journal *j, struct workspace *ws, struct s
     *out = (struct apart_outcome){.fate = APART_DONE};
     if (kept_notice_decode(op, &kept))
         list_kept(j, change, &kept);
+    if (unmade_notice_decode(op, &unmade))
+        list_unmade(j, change, &unmade);
     if (reroute_notice_decode(op, &rerouted))
         reroute(j, change, &rerouted);
     if (copy_notice_decode(op, &copied))

@@ -26,6 +26,10 @@ const char *apart_fate_text(enum apart_fate fate)
         [APART_COMBINED] = "two machines set different permissions, and it has only what both "
                            "allow or one granted",
         [APART_ANEW] = "after what others had done, a rule came to another result than before",
+        [APART_QUARANTINED] = "a state transfer could not take this snapshot, rename or attribute: "
+                              "it is in that node's quarantine",
+        [APART_OUTLIVES] = "that node had removed or rewritten it, but a state transfer has kept "
+                           "this version",
     };
     return (unsigned)fate < APART_FATE_COUNT ? texts[fate] : "unknown";
 }

@@ -135,7 +135,9 @@ enum apart_fate {
     APART_UNDONE, /* a transaction, by replica/gossip/optimistic: of what it did nothing is left */
     APART_SPARED, /* likewise; what it wrote is at `dir` and `name` */
     APART_ANEW,   /* a rule: it has come to another end than its author was told */
-    APART_COMBINED, /* permissions are neither side's: AV5 of versions.h */
+    APART_COMBINED,    /* permissions are neither side's: AV5 of versions.h */
+    APART_QUARANTINED, /* a state transfer could not take it: SV7 of gossip/rebuild/salvage.h */
+    APART_OUTLIVES,    /* nor the removal or rewrite of it: SV13 */
     APART_FATE_COUNT
 };
 

@@ -13,6 +13,7 @@
 #include "core/replica/gossip/rebuild/appends.h"
 #include "core/replica/gossip/rebuild/inode_clock.h"
 #include "core/replica/gossip/rebuild/salvage_private.h"
+#include "core/replica/reconcile/replay.h"
 #include "core/replica/reconcile/trace.h"
 #include "core/wire/notices.h"
 
@@ -186,11 +187,21 @@ void salvage_list_kept(struct salvage *v, uint64_t dir, struct bytes name, uint6
               kept_notice_encode(&(struct kept_notice){dir, ino, name}, &v->scratch));
 }
 
+/* A peer of release 0.6 takes the notice for the dismissal of a conflict that it does not have. */
+void salvage_list_unmade(struct salvage *v, struct unmade_notice notice)
+{
+    notice.node = v->l->group.net->self;
+    const enum err err =
+        script_try(v->script, SIDE_THEIRS, unmade_notice_encode(&notice, &v->scratch), NULL);
+    script_fail(v->script, err == ERR_NOENT ? OK : err);
+}
+
 /* Where one of this replica's files goes at the peer. */
 struct spot {
     uint64_t dir;
     struct name name;
     uint64_t found; /* the file is there already, with this number */
+    uint64_t met;   /* the inode that had the wanted name, or 0 */
     bool replaces, conflicts;
     bool returns;    /* the peer has removed it: SV4 */
     uint64_t holder; /* of the name, if that is replaced; */
@@ -255,6 +266,8 @@ static struct spot find_spot(struct salvage *v, uint64_t dir, const struct item 
         const struct fs_attr there = salvage_look_up(v, dir, bytes_of(&spot.name));
         if (!there.ino)
             return spot;
+        if (attempt == 1)
+            spot.met = there.ino;
         if (moves ? there.ino == item->mine.ino : stands_in(v, &spot, item, &there)) {
             spot.found = there.ino;
             return spot;
@@ -471,6 +484,8 @@ static void copy_file(struct salvage *v, const struct item *item)
 {
     struct spot spot = find_spot(v, their_directory(v), item, false);
     spot.returns = was_removed(v, item, &spot);
+    if (spot.met != item->theirs.ino || (spot.replaces && item->theirs.nlink > 1))
+        v->effects.outdated = item->theirs.ino;
     if (spot.found)
         reroute(v, &item->mine, spot.found, false);
     v->effects.copy = spot.found
@@ -520,6 +535,20 @@ static bool append(struct salvage *v, const struct item *item)
                          checksum64(&item->mine.ino, sizeof item->mine.ino, v->appends));
 }
 
+/* SV7 */
+static void list_overruled(struct salvage *v, const struct item *item)
+{
+    struct unmade_notice notice = {.ino = item->theirs.ino, .fate = APART_QUARANTINED};
+    if (notice.ino == FS_ROOT_INO) {
+        notice.dir = FS_ROOT_INO;
+        notice.name = bytes_from(".");
+    } else if (has_name_there(v, item)) {
+        notice.dir = their_directory(v);
+        notice.name = item->name;
+    }
+    salvage_list_unmade(v, notice);
+}
+
 void salvage_merge_in_place(struct salvage *v, const struct item *item)
 {
     if (!item->base.ino)
@@ -528,6 +557,8 @@ void salvage_merge_in_place(struct salvage *v, const struct item *item)
     if (!item->placed)
         move_or_link(v, item);
     merge_attributes(v, item);
+    if (v->effects.overruled)
+        list_overruled(v, item);
 }
 
 static bool is_written(const struct item *item)

@@ -10,9 +10,11 @@
 
 #include "core/base/grow.h"
 #include "core/fs/dir.h"
+#include "core/fs/snapshots.h"
 #include "core/replica/gossip/gossip.h"
 #include "core/replica/gossip/merging.h"
 #include "core/replica/gossip/rebuild/salvage_private.h"
+#include "core/replica/reconcile/replay.h"
 #include "core/wire/notices.h"
 
 #define RECENT_NS INT64_C(86400000000000)
@@ -32,6 +34,8 @@ static void take_effects(struct salvage *v, const struct item *item)
         INVARIANT(item != NULL); /* a removal copies nothing */
         outcome_add(v, item->mine.ino)->copy = effects->copy;
     }
+    if (effects->outdated)
+        outcome_add(v, effects->outdated)->outdated = true;
     v->overruled |= effects->overruled;
     if (effects->moved)
         effects->moved->done = true;
@@ -121,7 +125,7 @@ static void walk(struct salvage *v)
     else if (next.entry_count)
         visit(v, next.entries);
     else if (script_ok(v->script) && --v->depth == 0)
-        v->stage = v->base ? STAGE_REMOVE : STAGE_END;
+        v->stage = v->base ? STAGE_REMOVE : STAGE_SNAPSHOTS;
 }
 
 /* SV5: is the directory, which may have been removed here, in a set that has become a copy? */
@@ -143,9 +147,11 @@ static bool remove_name(struct salvage *v, const struct old_name *old)
         return true;
     const struct fs_attr theirs = salvage_look_up(v, old->dir, old->name);
     struct fs_op op = {.code = FS_UNLINK, .ino = old->dir, .name = old->name};
+    bool exists = stat_at(v, SIDE_MINE, old->ino).ino;
+    if (!exists && theirs.ino != old->ino)
+        v->effects.outdated = old->ino;
     if (!theirs.ino)
         return true;
-    bool exists = stat_at(v, SIDE_MINE, old->ino).ino;
     bool needed = exists && !outcome_of(v, old->ino).copy;
     if (type_of(&theirs) == FS_DIR) {
         op.code = FS_RMDIR;
@@ -176,7 +182,7 @@ static void remove_next(struct salvage *v)
 {
     struct old_name *old = base_old_name_at(v->base, v->next_old);
     if (!old) {
-        v->stage = v->removed ? STAGE_REMOVE : STAGE_UNMARK;
+        v->stage = v->removed ? STAGE_REMOVE : STAGE_REMAINS;
         v->next_old = 0;
         v->removed = false;
         return;
@@ -190,20 +196,65 @@ static void remove_next(struct salvage *v)
     v->next_old++;
 }
 
-static void unmark_next(struct salvage *v)
+/* SV4: the directories that have not become empty. */
+static void list_next_remainder(struct salvage *v)
 {
-    const struct outcome *outcomes = v->outcomes.entries;
-    while (v->next_outcome < v->outcomes.count && !outcomes[v->next_outcome].marked)
-        v->next_outcome++;
-    if (v->next_outcome == v->outcomes.count) {
-        v->stage = STAGE_END;
+    const struct old_name *old;
+    while ((old = base_old_name_at(v->base, v->next_old)) != NULL && old->done)
+        v->next_old++;
+    if (!old) {
+        v->stage = STAGE_REVIEW;
         return;
     }
-    const struct fs_op op = {.code = FS_REMOVEXATTR,
-                             .ino = outcomes[v->next_outcome].marked,
-                             .name = salvage_set_mark(v)};
-    script_try(v->script, SIDE_THEIRS, op, NULL);
+    salvage_list_kept(v, old->dir, old->name, old->ino);
+    v->next_old += script_ok(v->script);
+}
+
+/* Takes the marks off the sets, and lists the inodes of SV13. */
+static void review_next(struct salvage *v)
+{
+    const struct outcome *outcomes = v->outcomes.entries;
+    while (v->next_outcome < v->outcomes.count && !outcomes[v->next_outcome].marked &&
+           !outcomes[v->next_outcome].outdated)
+        v->next_outcome++;
+    if (v->next_outcome == v->outcomes.count) {
+        v->stage = STAGE_SNAPSHOTS;
+        return;
+    }
+    const struct outcome *outcome = &outcomes[v->next_outcome];
+    const struct fs_op unmark = {
+        .code = FS_REMOVEXATTR, .ino = outcome->marked, .name = salvage_set_mark(v)};
+    if (outcome->marked)
+        script_try(v->script, SIDE_THEIRS, unmark, NULL);
+    if (outcome->outdated && stat_at(v, SIDE_THEIRS, outcome->ino).ino)
+        salvage_list_unmade(v, (struct unmade_notice){.ino = outcome->ino, .fate = APART_OUTLIVES});
     v->next_outcome += script_ok(v->script);
+}
+
+/* Its cookie is its number, or 0 at the end of the list. */
+static struct fs_entry snapshot_after(struct salvage *v, enum side side, uint64_t number)
+{
+    const struct fs_op op = {
+        .code = FS_READDIR, .ino = FS_SNAPSHOTS_INO, .offset = number, .length = 1};
+    struct fs_result next;
+    script_try(v->script, side, op, &next);
+    return next.entry_count ? *next.entries : (struct fs_entry){0};
+}
+
+/* SV7 */
+static void list_next_snapshot(struct salvage *v)
+{
+    const struct fs_entry mine = snapshot_after(v, SIDE_MINE, v->snapshot);
+    if (mine.cookie && snapshot_after(v, SIDE_THEIRS, mine.cookie - 1).cookie != mine.cookie)
+        salvage_list_unmade(v, (struct unmade_notice){.dir = FS_SNAPSHOTS_INO,
+                                                      .ino = FS_ROOT_INO,
+                                                      .fate = APART_QUARANTINED,
+                                                      .name = mine.name});
+    if (!script_ok(v->script))
+        return;
+    v->snapshot = mine.cookie;
+    if (!mine.cookie)
+        v->stage = STAGE_END;
 }
 
 static void finish(struct salvage *v)
@@ -258,8 +309,14 @@ static bool step(void *ctx)
     case STAGE_REMOVE:
         remove_next(v);
         return false;
-    case STAGE_UNMARK:
-        unmark_next(v);
+    case STAGE_REMAINS:
+        list_next_remainder(v);
+        return false;
+    case STAGE_REVIEW:
+        review_next(v);
+        return false;
+    case STAGE_SNAPSHOTS:
+        list_next_snapshot(v);
         return false;
     default:
         finish(v);
@@ -311,14 +368,13 @@ static bool note_found(void *ctx, const struct object_key *key,
     return false;
 }
 
-/* A snapshot's number is its time, and the peer has every update up to the shared floor. */
+/* No clock tells whether a snapshot of the peer has the same contents, so each one counts. */
 bool salvage_is_partial(const struct salvage *salvage)
 {
     bool has_snapshot = false;
     INVARIANT(salvage->stage == STAGE_END);
-    enum err err =
-        store_scan(salvage->l->store, OBJECT_ORPHAN, OBJECT_SNAPSHOTS, salvage->shared.floor + 1,
-                   UINT64_MAX, STAMP_MAX, note_found, &has_snapshot);
+    enum err err = store_scan(salvage->l->store, OBJECT_ORPHAN, OBJECT_SNAPSHOTS, 0, UINT64_MAX,
+                              STAMP_MAX, note_found, &has_snapshot);
     return salvage->overruled || has_snapshot || err != OK;
 }
 

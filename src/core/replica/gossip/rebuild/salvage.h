@@ -19,7 +19,8 @@
  *   SV6  A program that has written a file here and holds it open goes on with the copy, or gets
  *        STALE. It never writes the other side's version.
  *   SV7  The other replica cannot take this one's snapshots, nor an attribute or a move where it
- *        has changed the same. Such a salvage is partial, and this store must be preserved.
+ *        has changed the same. Each of these is listed. Such a salvage is partial, and this store
+ *        must be preserved.
  *   SV8  Bytes that a salvage has appended here are not appended elsewhere. No clock tells whether
  *        the other replica has them from their author, so their file counts as rewritten.
  *        This replica's own lines are appended only if appends.h allows it.
@@ -33,6 +34,8 @@
  *        A conflict copy does not: the file that has the name may replace the original there.
  *   SV12 A replica that has absorbed a file has it under another inode. So the peer's file is not
  *        removed if it may be the twin of one that SV9 or SV11 has left out.
+ *   SV13 If the peer keeps a file under another name although this replica has removed or rewritten
+ *        it, that is listed.
  */
 #ifndef PACTFS_REPLICA_GOSSIP_SALVAGE_H
 #define PACTFS_REPLICA_GOSSIP_SALVAGE_H

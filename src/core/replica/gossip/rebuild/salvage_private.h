@@ -14,6 +14,7 @@
 #include "core/fs/inode.h"
 #include "core/replica/gossip/rebuild/base.h"
 #include "core/replica/gossip/rebuild/salvage.h"
+#include "core/wire/notices.h"
 
 #define EDITS_MAX 4u
 
@@ -39,6 +40,7 @@ struct outcome {
     uint64_t copy;   /* the peer's file with its new contents, or 0 */
     bool edited;     /* the peer's inode was unchanged until the salvage changed it */
     bool spared;     /* a directory in which nothing is removed: SV5 */
+    bool outdated;   /* SV13: the peer should end without this inode */
     uint64_t marked; /* the peer's directory with the mark of this set, or 0 */
 };
 #define OUTCOME_SHAPE ((struct hash_shape){sizeof(uint64_t), sizeof(struct outcome)})
@@ -48,7 +50,7 @@ struct effects {
     uint64_t edited[EDITS_MAX];
     uint32_t edit_count;
     struct old_name *moved, *reused, *parked;
-    uint64_t parked_dir, copy;
+    uint64_t parked_dir, copy, outdated;
     struct name parked_name, conflict;
     bool overruled; /* SV7 */
 };
@@ -63,13 +65,23 @@ struct salvage {
     uint64_t appends;
     int64_t recent;       /* a new file that was not written since is taken to be closed */
     struct arena scratch; /* of one run of a step */
-    enum { STAGE_LOAD, STAGE_RECALL, STAGE_WALK, STAGE_REMOVE, STAGE_UNMARK, STAGE_END } stage;
+    enum {
+        STAGE_LOAD,
+        STAGE_RECALL,
+        STAGE_WALK,
+        STAGE_REMOVE,
+        STAGE_REMAINS,
+        STAGE_REVIEW,
+        STAGE_SNAPSHOTS,
+        STAGE_END
+    } stage;
     struct frame *frames;
     uint32_t depth, room;
     uint32_t next_changed; /* STAGE_RECALL: index of a changed inode */
     uint64_t their_cookie; /* and of the last entry that the peer has listed in it */
-    uint32_t next_old;     /* STAGE_REMOVE: index of an old name */
-    uint32_t next_outcome; /* STAGE_UNMARK */
+    uint32_t next_old;     /* STAGE_REMOVE, STAGE_REMAINS: index of an old name */
+    uint32_t next_outcome; /* STAGE_REVIEW */
+    uint64_t snapshot;     /* STAGE_SNAPSHOTS: the number of the last one that was compared */
     bool removed;          /* something, in this pass over them */
     bool overruled;        /* by any step */
     struct hash_table outcomes;
@@ -163,6 +175,8 @@ void salvage_note_edit(struct salvage *v, const struct fs_attr *theirs);
 void salvage_only_if_unchanged(struct fs_op *op, int64_t ctime);
 /* SV4 */
 void salvage_list_kept(struct salvage *v, uint64_t dir, struct bytes name, uint64_t ino);
+/* SV7, SV13; sets notice.node. */
+void salvage_list_unmade(struct salvage *v, struct unmade_notice notice);
 /* In the root, where the next salvage finds what an interrupted one has left. */
 struct name salvage_draft_name(const struct salvage *v);
 bool salvage_is_draft(uint64_t dir, struct bytes name);
