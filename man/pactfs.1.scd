@@ -541,6 +541,9 @@ See _docs/operate/snapshots.md_.
 *pactfs snapshot create* _VOLUME_ _NAME_
 	Take a snapshot of a volume. It is instant, whatever the size of the volume. Data that is overwritten or deleted afterwards takes space until you delete the snapshot. Every directory shows it in the hidden .snapshots/NAME.
 
+	*--skip-unreachable*
+		on a multi-site volume, leave out sites that do not answer
+
 *pactfs snapshot restore* _PATH_ *--at* _SNAPSHOT_|_TIME_
 	Restore a file or directory from a snapshot or an earlier time. The same as pactfs restore; see below.
 

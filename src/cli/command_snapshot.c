@@ -98,12 +98,12 @@ static int say_json(json_t *answer)
 
 /* --- taking and deleting --- */
 
-static enum err change(struct errand *errand, enum fs_code code, const char *name)
+static enum err change(struct errand *errand, enum fs_code code, const char *name, uint32_t flags)
 {
     enum err err = ERR_BUSY;
     struct wait wait = {.interval_ms = RETRY_MS, .deadline_ms = BUSY_MS};
     while (err == ERR_BUSY && wait_next(&wait)) {
-        snapshot_ask(errand, code, name);
+        snapshot_ask(errand, code, name)->flags |= flags;
         err = errand_do(errand);
     }
     return err;
@@ -124,10 +124,10 @@ static const char *absent_sites(struct errand *errand, char out[BARRIER_NAMES_MA
 }
 
 /* An exit code. If all sites answer and lack this machine's changes, those are lost for good. */
-static int pass_barrier(struct errand *errand, const char *volume, const char *name)
+static int pass_barrier(struct errand *errand, const char *volume, const char *name, uint32_t flags)
 {
     char names[BARRIER_NAMES_MAX];
-    enum err err = change(errand, FS_MKDIR, name);
+    enum err err = change(errand, FS_MKDIR, name, flags);
     if (err == ERR_FORKED && absent_sites(errand, names)[0]) {
         output_code(err_name(err));
         return complain("no snapshot was taken: the reachable replicas of '%s' lack changes that "
@@ -137,14 +137,17 @@ static int pass_barrier(struct errand *errand, const char *volume, const char *n
     }
     if (err == ERR_FORKED) {
         (void)complain("warning: '%s' has lost changes that this machine had seen", volume);
-        err = change(errand, FS_MKDIR, name);
+        err = change(errand, FS_MKDIR, name, flags);
     }
     barrier_names(errand_result(errand), names);
     if (err == ERR_TIMEOUT && names[0]) {
         output_code(err_name(err));
+        const bool may_skip = !flags && barrier_blames_sites(names);
         return complain("no snapshot was taken: %s may have finished changes that have not "
-                        "arrived. See: pactfs volume show %s",
-                        names, volume);
+                        "arrived. %sSee: pactfs volume show %s",
+                        names,
+                        may_skip ? "To leave out unreachable sites, add --skip-unreachable. " : "",
+                        volume);
     }
     if (err == OK && names[0])
         (void)complain("warning: the snapshot lacks what was changed at %s during the outage",
@@ -156,7 +159,8 @@ static int take(const struct arguments *arguments, struct errand *errand, const 
 {
     const char *volume = words[0], *name = words[1];
     struct snapshot_found found;
-    const int code = pass_barrier(errand, volume, name);
+    const bool skips = option_given(arguments, "--skip-unreachable");
+    const int code = pass_barrier(errand, volume, name, skips ? FS_SNAPSHOT_SKIPS_SITES : 0);
     if (code != EXIT_DONE)
         return code;
     const enum err err = snapshot_find(errand, name, &found);
@@ -190,7 +194,7 @@ static int drop(const struct arguments *arguments, struct errand *errand, const 
     const char *volume = words[0], *name = words[1];
     if (dry_run(arguments))
         return preview_drop(arguments, errand, words);
-    enum err err = change(errand, FS_RMDIR, name);
+    enum err err = change(errand, FS_RMDIR, name, 0);
     if (err != OK)
         return refused(errand, volume, name, err);
     if (option_given(arguments, "--json"))

@@ -121,7 +121,8 @@ class Gossip(unittest.TestCase):
             write(f'{where}/both', text)
             with open(f'{where}/log', 'a', encoding='utf-8') as file:
                 file.write(text)
-        os.mkdir(f'{away}/.snapshots/trip')
+        self.assertRaises(OSError, os.mkdir, f'{away}/.snapshots/trip')
+        third.run('snapshot', 'create', 'work', 'trip', '--skip-unreachable', '--home', third.home)
         self.assertEqual([row['name'] for row in self.shown(first)['replicas'] if row.get('needs_transfer')], [third.name])
         self.assertIn('STATE TRANSFER', self.shown(first)['health_text'])
 
@@ -133,7 +134,7 @@ class Gossip(unittest.TestCase):
         self.assertEqual({name: read(f'{away}/{name}') for name in os.listdir(away)},
                          {'both': 'at home\n', copy: 'on the way\n', 'removed': 'still needed\n', 'after': 'back\n',
                           'log': 'as it was\nat home\non the way\n'})
-        self.assertEqual(sorted(one['path'] for one in first.json('conflict', 'list', 'work')['conflicts']), ['/' + copy, '/removed'])
+        self.assertEqual(sorted(one['path'] for one in first.json('conflict', 'list', 'work')['conflicts']), ['/.snapshots/trip', '/' + copy, '/removed'])
         kept, = third.json('quarantine', 'list', '--home', third.home)['entries']
         where = os.path.dirname(third.home) + '/kept'
         third.run('quarantine', 'mount', kept['id'], where, '--home', third.home)

@@ -32,13 +32,23 @@ class Outdated(site.Case):
         n3.umount(where)
         self.swap_sites()
         self.assertIn('the site n1', n3.run('backup', 'create', 'v', self.path('older'), code=1).stderr)
-        self.assertIn('the site n1', n3.run('snapshot', 'create', 'v', 'older', code=1).stderr)
+        self.assertIn('the site n1', n3.run('snapshot', 'create', 'v', 'older', '--skip-unreachable', code=1).stderr)
         # This machine has seen nothing, but the target has.
         self.assertIn('that the last backup has', self.n2.run('backup', 'create', 'v', self.path('newer'), '--keep', 1, code=1).stderr)
         self.n1.up()
         until('a backup succeeds', lambda: self.n2.succeeds('backup', 'create', 'v', self.path('newer'), '--keep', 1))
         self.n2.run('backup', 'restore', self.path('newer'), self.path('restored'))
         self.assertEqual(site.read(self.path('restored/file')), b'only on n1')
+
+    def test_a_snapshot_leaves_out_a_site_only_on_request(self):
+        where = self.write_at_one_site()
+        refusal = self.n3.run('snapshot', 'create', 'v', 'part', code=1).stderr
+        self.assertIn('the site n2', refusal)
+        self.assertIn('--skip-unreachable', refusal)
+        self.assertRaises(OSError, os.mkdir, f'{where}/.snapshots/part')
+        self.assertEqual(os.listdir(f'{where}/.snapshots'), ['whole'])
+        self.assertIn('the site n2', self.n3.run('snapshot', 'create', 'v', 'part', '--skip-unreachable').stderr)
+        self.assertEqual(site.read(f'{where}/.snapshots/part/file'), b'only on n1')
 
     def test_an_open_file_does_not_go_back(self):
         where = self.write_at_one_site()

@@ -31,7 +31,7 @@ foreach name : ['two-phase-bank', 'two-phase-lists', 'timestamp-bank', 'timestam
     'cells-steps', 'cells-circle', 'cells-standby', 'cells-promotion', 'cells-contact', 'mirror-detour', 'primary-few-slots', 'primary-delegations', 'primary-backup-reads', 'primary-own-reads',
     'homes-restored', 'homes-restored-votes', 'homes-cloned', 'homes-old-registry', 'shutdown', 'shutdown-votes', 'shutdown-pair',
     'rescue-views', 'rescue-votes', 'chunks-direct', 'tolerance-views', 'tolerance-votes', 'feed-failovers', 'feed-transactions', 'feed-votes',
-    'byzantine-write-back', 'byzantine-write-lists']
+    'byzantine-write-back', 'byzantine-write-lists', 'primary-barrier', 'gossip-barrier', 'gossip-removal']
   primary += files('../../scenarios/' + name + '.scn')
 endforeach
 by_hand = is_variable('manager_instrumented') ? ['--manager', manager_instrumented, '--manager', agent_locks_instrumented, '--manager', agent_leases_instrumented, '--manager', commit_instrumented,

@@ -39,6 +39,9 @@ REPLICA = (
 )
 # Of a replicated volume: its own scenarios, in a run of their own.
 PRIMARY = (
+    'barrier_skips_clients',
+    'barrier_skips_sites',
+    'removal_skips_barrier',
     'write_lease_read',
     'write_lease_written',
     'write_lease_returned_early',

@@ -37,6 +37,8 @@ static const struct verb verbs[] = {
      .text = "It is instant, whatever the size of the volume. Data that is overwritten or deleted "
              "afterwards takes space until you delete the snapshot. Every directory shows it in "
              "the hidden .snapshots/NAME.",
+     .flags = FLAGS(FLAG("--skip-unreachable", NULL,
+                         "on a multi-site volume, leave out sites that do not answer")),
      .examples = "pactfs snapshot create work before-upgrade\n"
                  "pactfs mount work ~/then --at before-upgrade",
      .run = command_snapshot_create},

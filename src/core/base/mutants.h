@@ -249,6 +249,10 @@
     X(feed_keeps_old_paths, "events below a moved directory keep its old path")                    \
     X(feed_ignores_scopes, "a restricted watcher hears of names outside its grant")                \
     X(feed_closes_early, "a close is reported before the writes that precede it")                  \
+    /* barriers */                                                                                 \
+    X(barrier_skips_clients, "a snapshot does not wait for clients with write-back")               \
+    X(barrier_skips_sites, "a snapshot does not wait for the other sites")                         \
+    X(removal_skips_barrier, "a multi-site replica is removed before another has its changes")     \
     /* health */                                                                                   \
     X(tolerance_ignores_lag, "a replica that lags counts as able to take over")                    \
     X(tolerance_ignores_registry, "a failover is taken to need no majority of the registry")       \

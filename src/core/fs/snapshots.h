@@ -30,6 +30,7 @@
 
 enum {
     FS_SNAPSHOT_SCHEDULED = 1,       /* flags of MKDIR: the contract has asked for it */
+    FS_SNAPSHOT_SKIPS_SITES = 2,     /* likewise: it may lack the changes of unreachable sites */
     FS_FORMAT_SNAPSHOTS_AT_ROOT = 1, /* flags of FORMAT: FS_SNAPSHOTS_SETTING is "root" */
 };
 

@@ -5,11 +5,13 @@
  * (gossip/peer_barrier.h). Snapshots, backups and the removal of a replica wait for both.
  *
  * A request whose barrier cannot be passed ends with TIMEOUT, and its result's `value` names the
- * client or site, for people. After a success, `value` names the unreachable sites of a multi-site
- * volume, if there are any.
+ * client or site, for people. An unreachable site fails only a snapshot that lacks
+ * FS_SNAPSHOT_SKIPS_SITES. After a success, `value` names the sites that were left out.
  */
 #ifndef PACTFS_REPLICA_BARRIER_H
 #define PACTFS_REPLICA_BARRIER_H
+
+#include <string.h>
 
 #include "core/fs/snapshots.h"
 #include "core/membership/view.h"
@@ -17,6 +19,8 @@
 /* With FS_BEGIN_AT. PBFT takes it with an FS_GETATTR before that, which waits for all write leases
  * (pbft/write_lease.h), and names nobody. */
 #define FS_BEGIN_BARRIER 64u
+
+#define BARRIER_SITE "the site" /* begins a text that names sites */
 
 #define BARRIER_NAMES_MAX      256u /* bytes of that text */
 #define BARRIER_FAILOVERS      5u   /* it waits so long for a silent client */
@@ -41,6 +45,11 @@ static inline const char *barrier_names(const struct fs_result *result, char out
         out[len] = (char)(result->value.data[len] < ' ' ? '?' : result->value.data[len]);
     out[len] = '\0';
     return out;
+}
+
+static inline bool barrier_blames_sites(const char *names)
+{
+    return strncmp(names, BARRIER_SITE, strlen(BARRIER_SITE)) == 0;
 }
 
 static inline bool barrier_precedes(const struct fs_op *op)

@@ -23,6 +23,7 @@ struct barrier_probe {
     uint64_t least_ns;
     struct cluster_agent *writer, *taker;
     enum step step;
+    bool asks;
     uint32_t losses; /* the writer's, when it began */
     uint64_t ino, snapshot, round, counter, found;
     uint64_t checked, refused;
@@ -70,6 +71,7 @@ static void ask(struct barrier_probe *p, enum step step)
     const struct cluster_agent *agent = step <= STEP_WRITE ? p->writer : p->taker;
     struct executor *executor = remote_executor(agent->stack.remote);
     p->step = step;
+    p->asks = true;
     p->counter += step == STEP_WRITE;
     p->found = 0;
     request_begin(&p->request);
@@ -102,6 +104,7 @@ static void answered(struct request *request)
     const uint64_t ino = request->result.attr.ino;
     const bool names_somebody = p->step == STEP_TAKE && request->result.value.len;
     request_end(request);
+    p->asks = false;
     p->refused += names_somebody;
     p->ino = p->step == STEP_CREATE ? ino : p->ino;
     p->snapshot = p->step == STEP_FIND ? ino : p->snapshot;
@@ -113,7 +116,7 @@ static void answered(struct request *request)
     else if (p->step == STEP_WRITE && p->counter < WRITES)
         ask(p, STEP_WRITE);
     else
-        ask(p, names_somebody ? STEP_DELETE : (enum step)(p->step + 1));
+        ask(p, (enum step)(p->step + 1));
 }
 
 static void begin_round(struct env_timer *timer)
@@ -142,6 +145,11 @@ struct barrier_probe *barrier_probe_new(struct cluster *cluster)
     p->timer.fire = begin_round;
     pause_round(p);
     return p;
+}
+
+const char *barrier_probe_unrest(const struct barrier_probe *probe)
+{
+    return probe && probe->asks ? "the check of the barrier waits for an answer" : NULL;
 }
 
 void barrier_probe_stop(struct barrier_probe *probe)

@@ -12,6 +12,8 @@ struct cluster;
 /* NULL without the option. */
 struct barrier_probe *barrier_probe_new(struct cluster *cluster);
 /* Before the agents end; and after. Both accept NULL. */
+/* Why the cluster is not at rest, or NULL. */
+const char *barrier_probe_unrest(const struct barrier_probe *probe);
 void barrier_probe_stop(struct barrier_probe *probe);
 void barrier_probe_free(struct barrier_probe *probe);
 

@@ -11,6 +11,7 @@
 #include "core/contract/sessions.h"
 #include "core/contract/traits.h"
 #include "core/replica/gossip/discarded.h"
+#include "core/replica/gossip/gossip.h"
 #include "core/replica/gossip/journal.h"
 #include "core/replica/gossip/lazy.h"
 #include "sim/acts/look.h"
@@ -99,6 +100,8 @@ const char *cluster_lazy_unrest(struct cluster *cluster)
                 return "a replica needs a state transfer";
         if (status.waiting)
             return "requests wait";
+        if (lazy_snapshots_pending(OWNER(node->base.manager, struct lazy, face)))
+            return "a snapshot has yet to be kept or deleted";
         if (has_old_leases(node))
             return "leases from before a restart may last";
     }

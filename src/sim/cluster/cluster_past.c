@@ -247,6 +247,7 @@ static void say_named(struct reader *reader, enum fs_code code,
     request->done = answered_then;
     request->op.code = code;
     request->op.ino = FS_SNAPSHOTS_INO;
+    request->op.flags = code == FS_MKDIR ? FS_SNAPSHOT_SKIPS_SITES : 0;
     request->op.name = bytes_from(reader->named->name);
     if (executor->ops->execute(executor, request))
         answered_then(request);

@@ -697,6 +697,8 @@ static bool at_rest(struct system *system)
         why = savers_unrest(cluster->savers);
     if (!why)
         why = observers_unrest(cluster->observers);
+    if (!why)
+        why = barrier_probe_unrest(cluster->barrier);
     if (why && why != cluster->unrest)
         run_say(system->run, "run", "not at rest: %s", why);
     cluster->unrest = why;

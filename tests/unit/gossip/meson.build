@@ -16,6 +16,8 @@ test('long absence', executable('long_absence_test', 'absence_test.c', 'absence.
   suite: ['unit', 'computing'], timeout: 90)
 test('salvaged names', executable('salvaged_names_test', 'salvaged_names_test.c', 'absence.c', 'three_sites.c',
   dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 90)
+test('salvage listed', executable('salvage_listed_test', 'salvage_listed_test.c', 'absence.c', 'three_sites.c',
+  dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 90)
 spread_instrumented = executable('spread_instrumented', 'spread_test.c', 'sites.c', build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
 # Their clients' leases.

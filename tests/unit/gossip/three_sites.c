@@ -235,6 +235,14 @@ uint64_t must(struct site *site, enum fs_code code, uint64_t dir, const char *na
 }
 
 /* Overwrites the beginning of the file. */
+enum err take_reachable(struct site *site, const char *name)
+{
+    return ask(site, (struct fs_op){.code = FS_MKDIR,
+                                    .ino = FS_SNAPSHOTS_INO,
+                                    .name = bytes_from(name),
+                                    .flags = FS_SNAPSHOT_SKIPS_SITES});
+}
+
 uint64_t put(struct site *site, const char *name, const char *text)
 {
     if (by_name(site, FS_LOOKUP, FS_ROOT_INO, name) != OK)

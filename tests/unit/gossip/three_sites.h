@@ -68,6 +68,7 @@ void end(void);
 enum err ask(struct site *site, struct fs_op op);
 enum err by_name(struct site *site, enum fs_code code, uint64_t dir, const char *name);
 uint64_t must(struct site *site, enum fs_code code, uint64_t dir, const char *name);
+enum err take_reachable(struct site *site, const char *name); /* a snapshot, also in a partition */
 uint64_t put(struct site *site, const char *name, const char *text);
 const char *files_in(struct site *site, uint64_t dir, uint64_t txn);
 const char *files(struct site *site, uint64_t txn);

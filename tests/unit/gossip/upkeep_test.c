@@ -432,9 +432,10 @@ static void a_snapshot_is_the_same_on_all_replicas(void **state)
         put(a, "file", "aaa");
         put(c, "file", "ccc");
         put(c, "more", "ccc");
-        must(a, FS_MKDIR, FS_SNAPSHOTS_INO, "s");
-        must(c, FS_MKDIR, FS_SNAPSHOTS_INO, "s");
-        assert_int_equal(by_name(a, FS_MKDIR, FS_SNAPSHOTS_INO, "s"), ERR_EXIST);
+        assert_int_equal(by_name(a, FS_MKDIR, FS_SNAPSHOTS_INO, "s"), ERR_TIMEOUT);
+        assert_int_equal(take_reachable(a, "s"), OK);
+        assert_int_equal(take_reachable(c, "s"), OK);
+        assert_int_equal(take_reachable(a, "s"), ERR_EXIST);
         put(a, "later", "aaa");
         isolate(c, false);
         rounds(LONG);
@@ -463,7 +464,7 @@ static void a_snapshot_can_be_read_as_soon_as_it_arrives(void **state)
         begin(PRESET_EDGE, 0);
         put(a, "file", "old");
         isolate(b, true);
-        must(a, FS_MKDIR, FS_SNAPSHOTS_INO, "s");
+        assert_int_equal(take_reachable(a, "s"), OK);
         uint64_t number = snapshot(a, "s");
         put(a, "file", "new");
         isolate(b, false);
@@ -537,7 +538,7 @@ static void a_snapshot_takes_back_the_merge_of_a_large_file(void **state)
     isolate(a, true);
     put(c, "big", "ccc");
     put(a, "big", "aaa");
-    must(a, FS_MKDIR, FS_SNAPSHOTS_INO, "s");
+    assert_int_equal(take_reachable(a, "s"), OK);
     isolate(a, false);
     rounds(LONG);
     all_have("big=aaaxxxxxxxxxxxxx", snapshot(a, "s"));

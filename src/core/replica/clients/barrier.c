@@ -21,6 +21,7 @@
 #include <stdio.h>
 
 #include "core/base/line.h"
+#include "core/base/mark.h"
 #include "core/replica/clients/private.h"
 
 static void name_peer(const struct clients *c, uint32_t peer, char out[RM_MACHINE_NAME])
@@ -59,7 +60,8 @@ static enum flush flush(struct clients *c, struct session *session,
     struct write_back *w = &session->write_back;
     if (!may_have_unsent(session))
         w->flushed = c->leases.recalls;
-    if (w->flushed >= barrier->recall || grace_has_run_out(c, session))
+    if (w->flushed >= barrier->recall || grace_has_run_out(c, session) ||
+        MUTANT(barrier_skips_clients))
         return FLUSH_DONE;
     if (w->presence == PRESENT)
         return client_leases_flush(c, session);
@@ -127,7 +129,7 @@ static struct bytes name_sites(struct call *call, const struct barrier_sites *si
     char name[RM_MACHINE_NAME];
     struct line line = {.buf = arena_alloc(&call->reply, BARRIER_NAMES_MAX),
                         .size = BARRIER_NAMES_MAX};
-    line_add(&line, "the site%s", sites->count > 1 ? "s" : "");
+    line_add(&line, BARRIER_SITE "%s", sites->count > 1 ? "s" : "");
     for (uint32_t i = 0; i < sites->count; i++) {
         name_peer(call->clients, sites->nodes[i], name);
         if (!name[0])
@@ -162,6 +164,11 @@ static void park(struct call *call)
     call_block(call, REASON_BARRIER);
 }
 
+static bool needs_all_sites(const struct fs_op *op)
+{
+    return op->code == FS_MKDIR && !(op->flags & FS_SNAPSHOT_SKIPS_SITES);
+}
+
 static enum err pass(struct call *call)
 {
     struct clients *c = call->clients;
@@ -177,7 +184,7 @@ static enum err pass(struct call *call)
     const enum err err = of_sites != OK ? of_sites : of_clients;
     if (err != ERR_AGAIN && sites.count)
         call->barrier.left_out = name_sites(call, &sites);
-    return err;
+    return err == OK && sites.count && needs_all_sites(&call->request.op) ? ERR_TIMEOUT : err;
 }
 
 /* A scheduled snapshot has no caller for whom anything could have been finished. */

@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "core/base/mark.h"
 #include "core/replica/clients/barrier.h"
 #include "core/replica/gossip/gossip.h"
 
@@ -136,6 +137,8 @@ enum err peer_barrier_gather(struct lazy *l, struct replica_barrier *barrier,
     struct barrier_rounds *r = &l->rounds;
     if (l->orderer) /* a change is on all reachable replicas when it returns */
         return OK;
+    if (MUTANT(barrier_skips_sites))
+        return OK;
     if (!barrier->round)
         r->wanted = barrier->round = r->begun + 1; /* SB1 */
     go_on(l);
@@ -173,6 +176,8 @@ bool peer_barrier_drain(struct lazy *l, const struct rm_removal *removal)
     struct neighbour *n = neighbour_find(l, removal->node);
     if (!n || !l->serves || rebuild_isolates(l))
         return false;
+    if (MUTANT(removal_skips_barrier))
+        return true;
     struct peer_barrier *peer = &n->barrier;
     const bool is_new = peer->drain.revision != removal->revision;
     peer->drain.was_reachable = removal->is_reachable || (peer->drain.was_reachable && !is_new);
