@@ -7,6 +7,7 @@
 #include "core/client/routing/jury.h"
 #include "core/contract/delegation.h"
 #include "core/contract/grace.h"
+#include "core/contract/programs.h"
 #include "core/contract/sessions.h"
 #include "core/contract/traits.h"
 #include "core/fs/closed.h"
@@ -37,6 +38,7 @@ static void set_routing(struct remote_options *client, const struct contract *co
     client->alone = contract_reads_alone(contract);
     client->hosted = contract_certifies(contract);
     client->stateless = contract->server == SERVER_STATELESS;
+    client->guards_programs = contract_guards_programs(contract);
     client->synced = contract->durable == DURABLE_SYNCED;
 }
 

@@ -19,7 +19,8 @@
  * and io/fuse/places.c. */
 struct ref_note {
     uint32_t changed;          /* when the last change of this mount ended, in its own count */
-    uint16_t changes;          /* of this mount, under way */
+    uint16_t changes : 15;     /* of this mount, under way */
+    bool not_executable : 1;   /* as it was told: see io/fuse/programs.c */
     bool attributes : 1;       /* the kernel keeps them */
     bool finished : 1;         /* its contents never change again, as it was told */
     bool shm : 1, wal : 1;     /* it had a name with that suffix: see io/fuse/shm.c */

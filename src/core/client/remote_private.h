@@ -6,6 +6,7 @@
  *   slots.c      requests: waiting for a slot, in one, sent, sent again, finished
  *   session.c    the session, and the inodes that it holds; leaving.c: its end
  *   locks.c      locks of the programs here
+ *   programs.c   files that this client or another executes
  *   position.c   how much of the history it has seen, and whether the volume has lost that
  *   unstable.c   unsynced changes of locked files, which are sent again after a lapse
  *   watcher.c    the change feed; closes.c: closed files, for that feed
@@ -36,6 +37,7 @@
 #include "core/client/session/leaving.h"
 #include "core/client/session/locks.h"
 #include "core/client/session/position.h"
+#include "core/client/session/programs.h"
 #include "core/client/session/remote.h"
 #include "core/client/session/rest.h"
 #include "core/client/session/unstable.h"

@@ -5,6 +5,7 @@
  * on client/session/remote.h.
  */
 #include "core/contract/explain_private.h"
+#include "core/contract/programs.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -184,6 +185,9 @@ static void say_see(struct speaker *s, const struct contract *c, const struct ti
         "an "
         "error (EIO) for every change until they unlock.",
         t->silence);
+    if (contract_guards_programs(c))
+        say(s, "A program that runs on another connected machine cannot be opened for writing or "
+               "truncated (Text file busy).");
     say_transactions(s, c, t);
     say_joint(s, c);
 }

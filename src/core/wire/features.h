@@ -36,6 +36,7 @@ enum wire_scope {
     X(INHERITED_LEASES, 7, PEER, "does not report the leases that it has inherited") \
     X(BARRIERS, 7, PEER, "cannot flush its clients for another site")                \
     X(FLUSH_LIVES, 7, PEER, "does not say which request a flush answers")            \
+    X(PROGRAMS, 7, PEER, "does not protect running programs")                        \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

@@ -61,6 +61,8 @@ LAYOUT(reply, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(reply.result, 
        AS(reply.position, position));
 LAYOUT(holds, CLIENT, SAME(serial), AS(holds.inos, inos), AS(holds.ino_count, ino_count),
        AS(holds.all_references, all_references), AS(holds.references, references));
+LAYOUT(executes, CLIENT, SAME(serial));
+LAYOUT(executed, CLIENT, SAME(serial), AS(holds.inos, inos), AS(holds.ino_count, ino_count));
 LAYOUT(recall, CLIENT, SAME(serial), AS(recall.epoch, lease.epoch), AS(recall.inos, inos),
        AS(recall.ino_count, ino_count));
 LAYOUT(claim, CLIENT, SAME(serial), AS(claim.delegated_ino, from.ino),
@@ -160,6 +162,8 @@ static const struct wire_kind kinds[] = {
     KIND(EVENTS, "events", loan, BASE, NODE, QUEUED),
     KIND(CLOSES, "closes", closes, BASE, GUEST, QUEUED),
     KIND(CLOSES_NOTED, "closes-noted", closes, BASE, NODE, QUEUED),
+    KIND(EXECUTES, "executes", executes, PROGRAMS, NODE, CONTROL),
+    KIND(EXECUTED, "executed", executed, PROGRAMS, GUEST, CONTROL),
     KIND(HEARTBEAT, "heartbeat", heartbeat, BASE, NODE, CONTROL),
     KIND(HEARD, "heard", position, BASE, MACHINE, CONTROL),
     KIND(RECORD, "record", record, BASE, NODE, QUEUED),

@@ -31,6 +31,8 @@ enum message_kind {
     MESSAGE_EVENTS,
     MESSAGE_CLOSES, /* body: events.h; `serial` counts the earlier notices -> CLOSES_NOTED */
     MESSAGE_CLOSES_NOTED,
+    MESSAGE_EXECUTES, /* which inodes does the client execute? -> EXECUTED, which echoes `serial` */
+    MESSAGE_EXECUTED,
 
     /* between the replicas of one volume */
     MESSAGE_HEARTBEAT = 32, /* -> HEARD */
@@ -269,7 +271,7 @@ struct message_reply {
     struct message_seen position;
 };
 
-/* HOLDS, HELD */
+/* HOLDS, HELD; EXECUTED has only `inos` */
 struct message_holds {
     const uint64_t *inos;
     uint32_t ino_count;

@@ -22,10 +22,12 @@ void caches_opened(struct mount *mount, uint64_t ino, struct fuse_file_info *fi)
         fi->keep_cache = how == KERNEL_OPEN_CACHED;
     }
     kernel_watch(&mount->cache, place_inode(ino), fi->fh, access == O_RDWR);
+    programs_opened(mount, ino, fi->fh);
 }
 
 void caches_release(struct mount *mount, uint64_t ino, uint64_t file)
 {
+    programs_released(mount, file);
     kernel_unwatch(&mount->cache, file);
     if (!kernel_may_be_dirty(&mount->cache, ino))
         twins_forget(&mount->order.twins, ino);
@@ -47,6 +49,7 @@ static void answer_open(fuse_req_t req, uint64_t ino, int flags, bool cached)
         fi.fh |= OPENED_CACHED;
         fi.direct_io = 0;
         fi.keep_cache = 1;
+        programs_opened(mount, ino, fi.fh);
     } else {
         kernel_release_cached(&mount->cache, ino);
         caches_opened(mount, ino, &fi);
@@ -112,6 +115,7 @@ void caches_inherit_open(struct mount *mount, uint64_t nodeid, uint64_t file, bo
             kernel_inherit_listing(&mount->cache, nodeid);
         return;
     }
+    programs_opened(mount, nodeid, file);
     if (file & OPENED_CACHED)
         kernel_inherit_cached(&mount->cache, nodeid);
     kernel_watch(&mount->cache, place_inode(nodeid), file, true); /* it may be mapped */

@@ -130,6 +130,7 @@ void change_accessed(struct call *call)
 double change_keep(struct call *call, const struct fs_attr *attr)
 {
     making_told(call->mount, attr);
+    programs_told(call->mount, attr);
     if (call->mount->options.shared)
         return (double)kernel_attributes(&call->kernel, attr) / 1e9;
     bool settled = agent_told(call->mount->agent, attr, call->who);

@@ -115,6 +115,7 @@ static void handle_closed(uv_handle_t *handle)
     free_calls(mount);
     lock_users_free(mount);
     opened_free(mount);
+    hash_free(&mount->executions);
     if (mount->current)
         shared_unref(&mount->current->shared);
     replay_free(mount);

@@ -72,6 +72,7 @@ struct mount_options {
                               change; 0: as long as the agent promises */
     uint32_t lease_ms;     /* shared: the contract's `lease`; 0: it has none */
     bool leases;           /* shared: the contract lets the agent cache */
+    bool guards_programs;  /* see core/contract/programs.h */
     bool renews;           /* shared: what others have changed is asked for again at once */
     bool caches_links;     /* shared: the kernel keeps the target of a symbolic link's inode */
     bool forks;            /* shared: a merge can part an open file from its name (own_version.h),
@@ -165,6 +166,8 @@ struct mount_recalled {
 void mount_recall(struct mount *mount, const struct mount_recalled *recalled);
 /* Likewise of all inodes, and nobody waits. */
 void mount_recall_all(struct mount *mount);
+/* As remote_options.executes. */
+uint32_t mount_executes(const struct mount *mount, uint64_t *inos, uint32_t most);
 /* The volume has lost changes that programs may have seen. Whatever they have open gives errors
  * from now on, and the kernel drops its caches: see stale.h. */
 void mount_lose_history(struct mount *mount);

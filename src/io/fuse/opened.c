@@ -28,6 +28,7 @@ RB_GENERATE(opened_files, opened, link, opened_order)
 uint64_t opened_number(struct mount *mount, int flags)
 {
     return ++mount->locks.files | (flags & O_DSYNC ? OPENED_SYNC : 0) |
+           (flags & OPEN_FOR_EXEC ? OPENED_EXECUTED : 0) |
            (restricted_checks_opens(mount) ? OPENED_PERMITTED : 0);
 }
 

@@ -28,6 +28,8 @@ struct edition;
 #define OPENED_PERMITTED (UINT64_C(1) << 61)
 /* The whole number of a file that the replayer has opened (replay/gate.c). */
 #define OPENED_REPLAYED (UINT64_C(1) << 60)
+/* In the number of an open file: execve(2) has opened it (programs.c). */
+#define OPENED_EXECUTED (UINT64_C(1) << 59)
 /* Without such flags. */
 #define OPENED_NUMBER ((UINT64_C(1) << 56) - 1)
 

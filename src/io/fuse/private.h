@@ -31,6 +31,7 @@
 #include "io/fuse/overlay.h"
 #include "io/fuse/places.h"
 #include "io/fuse/point.h"
+#include "io/fuse/programs.h"
 #include "io/fuse/queues.h"
 #include "io/fuse/renew.h"
 #include "io/fuse/replay/replay.h"
@@ -144,6 +145,7 @@ struct mount {
     struct fs_attr root; /* shared: its attributes as last told; ino 0: not yet */
     struct locks locks;  /* see lock.h */
     struct opened_files opened;
+    struct hash_table executions; /* see programs.c */
     struct own_versions versions;
     unsigned long id; /* of the mount, in the kernel's table; 0: not known */
     struct awake awake;

@@ -10,9 +10,6 @@
 #include "core/fs/closed.h"
 #include "core/wire/scopes.h"
 
-#define OPEN_FOR_EXEC \
-    0x20 /* __FMODE_EXEC: set by execve(2), and cleared from the flags of open(2) */
-
 static enum mount_rights rights_of(const struct mount *mount)
 {
     return mount->options.rights ? mount->options.rights(mount->options.ctx) : RIGHTS_FULL;

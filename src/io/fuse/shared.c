@@ -134,7 +134,7 @@ void shared_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-    if (!restricted_opens(req, ino, fi))
+    if (!restricted_opens(req, ino, fi) && !programs_open(req, ino, fi))
         shared_open(req, ino, fi);
 }
 

@@ -173,6 +173,7 @@ static enum gate_verdict gate_restricted(const struct gate_peer *peer, struct me
     case MESSAGE_SYNC:
     case MESSAGE_WATCH:
     case MESSAGE_CLOSES:
+    case MESSAGE_EXECUTED:
         break;
     default:
         return GATE_KIND;

@@ -39,6 +39,13 @@ static void references(void *ctx, struct range_set *inodes)
         agent_each(mounting->agent, cover, inodes);
 }
 
+/* An earlier state never changes. */
+static uint32_t executes(void *ctx, uint64_t *inos, uint32_t most)
+{
+    const struct mounting *mounting = ctx;
+    return mounting->mount && !mounting->as_of ? mount_executes(mounting->mount, inos, most) : 0;
+}
+
 static void forgotten(void *ctx, uint64_t token)
 {
     struct mounting *mounting = ctx;
@@ -137,6 +144,7 @@ void client_events_attach(struct mounting *mounting)
     mounting->connection.events = (struct remote_options){.failed = failed,
                                                           .holds = holds,
                                                           .references = references,
+                                                          .executes = executes,
                                                           .recalled = recalled,
                                                           .renewed = renewed,
                                                           .forked = forked,

@@ -9,6 +9,7 @@
 
 #include "core/client/journal/restart.h"
 #include "core/contract/lock_gap.h"
+#include "core/contract/programs.h"
 #include "core/contract/traits.h"
 
 void connection_mount_space(void *ctx, struct env_space *out)
@@ -65,6 +66,8 @@ static enum mount_rights rights(void *ctx)
 struct mount_options connection_mount_options(struct connection *connection)
 {
     return (struct mount_options){.fsname = connection->volume,
+                                  .guards_programs =
+                                      contract_guards_programs(&connection->contract),
                                   .share = connection->contract.share,
                                   .spin_us = UINT32_MAX,
                                   .allow_other = geteuid() == 0,

@@ -271,7 +271,7 @@ static void restricted_kinds(void **state)
         struct message message = request(FS_READ);
         const bool sends = an_agent_sends(kind) || kind == MESSAGE_REQUEST ||
                            kind == MESSAGE_RECALLED || kind == MESSAGE_WATCH ||
-                           kind == MESSAGE_CLOSES;
+                           kind == MESSAGE_CLOSES || kind == MESSAGE_EXECUTED;
         message.kind = kind;
         if (kind == MESSAGE_WATCH)
             message.watch.op.code = FS_READDIR;

@@ -186,7 +186,7 @@ static void each_kind_has_its_senders(void **state)
         guests += sender == SENDER_GUEST;
         machines += sender == SENDER_MACHINE;
     }
-    assert_int_equal(guests, 11);
+    assert_int_equal(guests, 12);
     assert_int_equal(machines, 9);
 }
 

@@ -355,8 +355,10 @@ void cache_take_range(struct cache *cache, const struct ws_range *range, uint64_
 
 /* --- changes that are answered here --- */
 
-static void own(struct cached *inode, uint64_t order)
+static void own(const struct cache *cache, struct cached *inode, uint64_t order)
 {
+    if (!inode->ours || inode->used < cache->owned_from)
+        inode->unexecuted = false;
     if (!inode->ours || inode->used < order)
         inode->used = order;
     inode->ours = true;
@@ -364,14 +366,14 @@ static void own(struct cached *inode, uint64_t order)
 
 void cache_own(struct cache *cache, uint64_t ino, uint64_t order)
 {
-    own(need(cache, ino), order);
+    own(cache, need(cache, ino), order);
 }
 
 void cache_own_since(struct cache *cache, uint64_t ino, uint64_t order)
 {
     struct cached *inode = find(cache, ino);
     if (inode && inode->inode && order > inode->after)
-        own(inode, order);
+        own(cache, inode, order);
 }
 
 bool cache_was_used_as_ours(const struct cache *cache, uint64_t ino, uint64_t from_order)
@@ -385,11 +387,22 @@ bool cache_is_ours(const struct cache *cache, uint64_t ino)
     return cache_was_used_as_ours(cache, ino, cache->owned_from);
 }
 
+void cache_set_unexecuted(struct cache *cache, uint64_t ino)
+{
+    if (cache_is_ours(cache, ino))
+        find(cache, ino)->unexecuted = true;
+}
+
+bool cache_is_unexecuted(const struct cache *cache, uint64_t ino)
+{
+    return cache_is_ours(cache, ino) && find(cache, ino)->unexecuted;
+}
+
 void cache_make(struct cache *cache, uint64_t ino)
 {
     static const uint8_t kinds[] = {OBJECT_DIRENT, OBJECT_XATTR, OBJECT_BLOCK};
     struct cached *inode = need(cache, ino);
-    inode->ours = true;
+    inode->ours = inode->unexecuted = true;
     inode->range_count = 0;
     for (uint32_t i = 0; i < sizeof kinds; i++)
         inode->ranges[inode->range_count++] = (struct cached_range){0, UINT64_MAX, kinds[i]};

@@ -74,6 +74,7 @@ struct cached {
     uint32_t ahead; /* changes that were answered here and have yet to be made */
     struct led led; /* the last of them */
     bool ours;      /* nobody else has a lease on it */
+    bool unexecuted; /* nor has had one since: PC1 of session/programs.h */
     uint64_t used;  /* the order of the last request that has used that lease */
     uint8_t *header;
     uint32_t header_len;
@@ -130,6 +131,9 @@ void cache_own(struct cache *cache, uint64_t ino, uint64_t order);
 void cache_own_since(struct cache *cache, uint64_t ino, uint64_t order); /* unless K2 forbids it */
 bool cache_was_used_as_ours(const struct cache *cache, uint64_t ino, uint64_t from_order);
 bool cache_is_ours(const struct cache *cache, uint64_t ino);
+/* No other client executes it. That holds for as long as it stays ours. */
+void cache_set_unexecuted(struct cache *cache, uint64_t ino);
+bool cache_is_unexecuted(const struct cache *cache, uint64_t ino);
 /* The encoded inode, until the cache changes; empty: it is not here. */
 struct bytes cache_inode(const struct cache *cache, uint64_t ino);
 /* It has just been made, and is ours: all that there is of it will be written here. */

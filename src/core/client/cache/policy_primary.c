@@ -9,6 +9,8 @@
 
 bool policy_answer_leased(struct remote *remote, struct request *request)
 {
+    if (programs_need_primary(remote, &request->op))
+        return false;
     return leases_answer(remote, request) || write_back_answer(remote, request) ||
            leased_read_answer(remote, request);
 }
@@ -22,6 +24,8 @@ void policy_take_leases(struct remote *remote, struct slot *slot, const struct m
 {
     INVARIANT(m->kind == MESSAGE_REPLY && slot->asked.request);
     leases_take(remote, slot, m);
+    if (m->err == OK && m->reply.lease.exclusive && !slot->asked.sequence)
+        programs_note_reply(remote, slot->asked.request);
     leased_read_answered(remote, slot);
     logged_pages_replied(remote, slot);
 }

@@ -42,8 +42,8 @@ static bool needs_primary(const struct remote *remote, const struct fs_op *op)
     const struct cache *cache = &remote->leases.cache;
     bool ahead = cache_is_ahead(cache, op->ino) || (op->ino2 && cache_is_ahead(cache, op->ino2));
     bool waits = remote->options.total && remote->write_back.count > 0; /* TK5 */
-    return op->txn || op->code == FS_LOCK || (ahead && !MUTANT(own_change_hidden)) ||
-           (waits && !MUTANT(read_before_own_change));
+    return op->txn || op->code == FS_LOCK || programs_concern(remote, op) ||
+           (ahead && !MUTANT(own_change_hidden)) || (waits && !MUTANT(read_before_own_change));
 }
 
 void tokens_choose(struct remote *remote, struct slot *slot)

@@ -7,6 +7,7 @@ core_sources += files(
   'locks.c',
   'position.c',
   'probe.c',
+  'programs.c',
   'remote.c',
   'rest.c',
   'session.c',

@@ -114,7 +114,8 @@ void remote_deliver(struct remote *remote, uint32_t from, const struct message *
     if (direct_deliver(remote, from, message))
         return;
     if ((remote->journal.kernel_unknown || reboot_is_pending(remote)) &&
-        (message->kind == MESSAGE_HOLDS || message->kind == MESSAGE_RECALL))
+        (message->kind == MESSAGE_HOLDS || message->kind == MESSAGE_RECALL ||
+         message->kind == MESSAGE_EXECUTES))
         return; /* it comes again */
     if (remote->postponed)
         postponed_go_on(remote);
@@ -149,6 +150,9 @@ void remote_deliver(struct remote *remote, uint32_t from, const struct message *
         break;
     case MESSAGE_HOLDS:
         session_holds(remote, from, message);
+        break;
+    case MESSAGE_EXECUTES:
+        programs_list(remote, from, message);
         break;
     case MESSAGE_RECALL:
         leases_recall(remote, from, message);

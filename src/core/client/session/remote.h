@@ -73,6 +73,7 @@ struct remote_options {
     enum contract_sync sync; /* with `tokens`: when others' changes have to be seen: acquired.c */
     bool synced; /* a change that was answered is on the disks only when it has been synced */
     bool reports_closes; /* the volume has a change feed: see closes.h */
+    bool guards_programs; /* see core/contract/programs.h */
     /* Outlives it; see journal/unsent.h. NULL: unsent changes end with the process or session. */
     struct unsent_region *journal;
     uint64_t only_session; /* not 0: it cannot resume another, because a key names the session */
@@ -89,6 +90,8 @@ struct remote_options {
     uint32_t (*holds)(void *ctx, uint64_t *inos, uint32_t count);
     /* Covers all inodes that `holds` would keep. NULL: the primary has to assume the worst. */
     void (*references)(void *ctx, struct range_set *inodes);
+    /* Lists at most `most` inodes that are being executed; returns how many. NULL: none are. */
+    uint32_t (*executes)(void *ctx, uint64_t *inos, uint32_t most);
     /* Others are about to change these inodes: what was answered about them with keep_ns (names in
      * them, attributes, extended attributes, data) must not be used from now on. When it is gone,
      * remote_forgotten(remote, token) has to be called, once, maybe before this returns: until then

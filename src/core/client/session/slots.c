@@ -250,7 +250,8 @@ static void occupy(struct remote *remote, struct slot *slot, const struct asked 
     slot->asked = *asked;
     recording_placed(remote, slot);
     slot->read = answer_is_read(&asked->request->op);
-    slot->primary_now = asked->request->op.code == FS_LOCK || asked->durable;
+    slot->primary_now = asked->request->op.code == FS_LOCK || asked->durable ||
+                        programs_concern(remote, &asked->request->op);
     slot->leased = !slot->primary_now && leased_read_allowed(remote, &asked->request->op);
     if (remote->busy++ == 0)
         remote->asked_ns = now;

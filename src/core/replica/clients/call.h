@@ -23,6 +23,7 @@
 #include "core/replica/clients/barrier.h"
 #include "core/replica/clients/client_leases.h"
 #include "core/replica/clients/confined_leases.h"
+#include "core/replica/clients/programs.h"
 #include "core/replica/clients/schedule.h"
 #include "core/replica/clients/throttle.h"
 #include "core/replica/execute.h"
@@ -64,6 +65,7 @@ enum call_reason {
     REASON_TRANSACTION, /* its own cannot begin or end yet */
     REASON_SCHEME,      /* the replicas have to decide something first */
     REASON_BARRIER,     /* barrier.c */
+    REASON_PROGRAMS,    /* other clients are asked whether they execute its file */
     REASON_THROTTLE,    /* a large write lets small changes pass: throttle.h */
 };
 
@@ -150,6 +152,7 @@ struct call {
 
     /* --- unused by the default contract's changes --- */
     struct call_barrier barrier;
+    struct call_programs programs;
     struct {
         struct stamp state;   /* all that is committed up to there was there when it was read */
         struct store_pin pin; /* of that state, if it is not the newest */

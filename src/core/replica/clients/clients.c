@@ -192,7 +192,8 @@ void clients_let_go(struct clients *c)
 static bool says_who(enum message_kind kind)
 {
     return kind == MESSAGE_CLOSE || kind == MESSAGE_RENEW || kind == MESSAGE_REQUEST ||
-           kind == MESSAGE_HELD || kind == MESSAGE_CLAIMED || kind == MESSAGE_RECALLED;
+           kind == MESSAGE_HELD || kind == MESSAGE_CLAIMED || kind == MESSAGE_RECALLED ||
+           kind == MESSAGE_EXECUTED;
 }
 
 static void opens(struct clients *c, uint32_t from, const struct message *m)
@@ -227,6 +228,7 @@ static void (*const handlers[])(struct clients *c, uint32_t from, const struct m
     [MESSAGE_CLAIMED] = locks_claimed,
     [MESSAGE_WATCH] = watchers_asked,
     [MESSAGE_CLOSES] = watchers_closes,
+    [MESSAGE_EXECUTED] = programs_listed,
     [MESSAGE_INQUIRE] = prepared_asked,
     [MESSAGE_INFORM] = prepared_told,
     [MESSAGE_PROBE] = deadlock_arrived,

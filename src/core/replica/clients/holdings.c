@@ -58,6 +58,11 @@ bool holdings_include(const struct clients *c, const struct session *session, ui
             !range_set_has(&c->orphans.created, ino)); /* HG4 */
 }
 
+bool holdings_may_include(const struct clients *c, const struct session *session, uint64_t ino)
+{
+    return reads_elsewhere(c) || holdings_include(c, session, ino);
+}
+
 /* --- the record --- */
 
 static bool has_calls(const struct session *session)

@@ -45,5 +45,7 @@ void holdings_tick(struct clients *c);
 /* Has the client been silent for so long that its holdings stand for its answer? */
 bool holdings_apply(const struct clients *c, const struct session *session);
 bool holdings_include(const struct clients *c, const struct session *session, uint64_t ino);
+/* The same of a client that is present: HG5. */
+bool holdings_may_include(const struct clients *c, const struct session *session, uint64_t ino);
 
 #endif

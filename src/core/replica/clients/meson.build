@@ -35,6 +35,7 @@ core_sources += files(
   'paths.c',
   'positions.c',
   'prepared.c',
+  'programs.c',
   'relay.c',
   'removed_names.c',
   'schedule.c',

@@ -2,6 +2,8 @@
  *
  * near.c: calls that any replica may answer. They pass through serve.c, whose C4 is kept here.
  */
+#include "core/contract/programs.h"
+#include "core/fs/programs.h"
 #include "core/replica/clients/backup_reads.h"
 #include "core/replica/clients/private.h"
 
@@ -50,6 +52,8 @@ struct call *near_call(struct clients *c, enum call_kind kind, uint32_t from,
  * answered changes that it has to see, asks the primary: core/client/cache/tokens.c, TK4. */
 static bool may_be_near(const struct clients *c, const struct message *m)
 {
+    if (fs_overwrites(&m->request.op) && contract_guards_programs(&c->contract) && leads(c))
+        return false; /* programs.h */
     return contract_reads_any(&c->contract) && serve_only_reads(&m->request.op) &&
            !m->request.op.txn && !m->request.durable && m->request.op.code != FS_LOCK &&
            !(m->request.caches && contract_has_tokens(&c->contract));

@@ -16,7 +16,7 @@
  *                      prefetch.c, time_slices.c, extras.c: leases that it did not need;
  *                      lessees.c: where each replica answers alone
  *   snapshots, backups barrier.c: they wait for the changes that clients have answered
- *   locks, open files  locks.c, orphans.c
+ *   locks, open files  locks.c, orphans.c, programs.c
  *   large writes       throttle.c: small changes pass them
  *   limits             counting.c
  *   transactions       transaction.c; schedule.c: isolation; spill.c: large ones; snapshot_read.c
@@ -88,6 +88,7 @@ struct clients {
     struct counting counting;
     struct client_leases leases;
     struct barriers barriers;
+    uint64_t program_round; /* the last: programs.h */
     struct confined_leases confined_leases;
     struct lessees lessees;
     struct locks locks;

@@ -664,7 +664,7 @@ void call_execute(struct call *call)
         call_block(call, REASON_THROTTLE);
         return;
     }
-    if (paths_takes(call) || barrier_takes(call))
+    if (paths_takes(call) || barrier_takes(call) || programs_take(call))
         return;
     if (call_is_near(call))
         make_room(call); /* it may have waited: guests.c */

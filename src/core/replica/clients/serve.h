@@ -75,6 +75,7 @@ struct session {
     struct removed_names removed_names;
     struct prefetching prefetching;
     struct holdings holdings;
+    struct session_programs programs;
 };
 RB_HEAD(sessions, session);
 
