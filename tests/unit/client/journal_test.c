@@ -301,6 +301,22 @@ static void nor_after_an_unlock_under_a_delegation(void **state)
     expect_fenced(f);
 }
 
+/* SQLite commits by removing its journal. The next holder would find it, and roll back. */
+static void an_unlock_waits_for_a_removal_behind_a_sync(void **state)
+{
+    const uint64_t dir = make(FS_MKDIR, FS_ROOT_INO, "dir"), db = make(FS_MKNOD, dir, "db");
+    (void)state;
+    for (uint32_t i = 0; i < 9; i++) /* the last ones under a delegation */
+        assert_int_equal(call(locking(db, i % 2 ? LOCK_NONE : LOCK_EXCLUSIVE)), OK);
+    make(FS_MKNOD, dir, "db-journal");
+    append(db, "a");
+    assert_int_equal(sync_file(db), OK);
+    assert_int_equal(call(named(FS_UNLINK, dir, "db-journal")), OK);
+    assert_int_equal(call(locking(db, LOCK_NONE)), OK);
+    set_outage(true);
+    assert_int_equal(other(named(FS_LOOKUP, dir, "db-journal")).err, ERR_NOENT);
+}
+
 /* The primary has parked a lock request of a dead process until its delegation is returned. That
  * return waits for the changes in the journal, and one of them has the request's slot. */
 static void a_request_of_a_dead_process_gives_up_its_slot(void **state)
@@ -370,6 +386,7 @@ int main(void)
         TEST(a_file_that_others_changed_is_left_alone),
         TEST(nothing_is_made_under_a_lost_lock),
         TEST(nor_after_an_unlock_under_a_delegation),
+        TEST(an_unlock_waits_for_a_removal_behind_a_sync),
         TEST(a_request_of_a_dead_process_gives_up_its_slot),
         cmocka_unit_test(each_open_file_hears_of_a_failure_once),
         CRASHES(writing_back),

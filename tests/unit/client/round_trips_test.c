@@ -354,7 +354,7 @@ static void sqlite_commit(uint64_t dir, uint64_t db)
     lock(db, LOCK_NONE, 0, LOCK_END);
 }
 
-static void sqlite_waits_only_in_fsync(void **state)
+static void sqlite_waits_only_in_fsync_and_for_its_commit(void **state)
 {
     const uint64_t dir = change_name(A, FS_MKDIR, FS_ROOT_INO, "own");
     const uint64_t db = change_name(A, FS_MKNOD, dir, "db");
@@ -365,8 +365,8 @@ static void sqlite_waits_only_in_fsync(void **state)
             A->waits = 0;
         sqlite_commit(dir, db);
     }
-    expect_trips("52 SQLite commits", 185);
-    assert_int_equal(A->waits, 3 * 50); /* the directory's fsync has nothing to wait for */
+    expect_trips("52 SQLite commits", 240);
+    assert_int_equal(A->waits, 4 * 50); /* the directory's fsync has nothing to wait for */
 }
 
 static void a_large_file(void **state)
@@ -630,7 +630,7 @@ int main(void)
         TEST(two_clients_fill_one_directory),
         TEST(clients_that_moved_away_share_a_directory),
         TEST(an_occasional_file_costs_one_round_trip),
-        TEST(sqlite_waits_only_in_fsync),
+        TEST(sqlite_waits_only_in_fsync_and_for_its_commit),
         TEST(a_large_file),
         TEST(a_stream_fills_the_link),
         TEST(no_client_sees_the_past),

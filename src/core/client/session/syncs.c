@@ -114,7 +114,6 @@ bool syncs_begin(struct executor *executor, struct request *request)
     }
     remote->write_back.synced_ns = remote_now(remote);
     remote->since_sync = 0;
-    unlocks_note_sync(remote);
     request->err = OK;
     if ((!remote->busy && !reboot_is_pending(remote)) ||
         oldest_change(remote, request->target.ino) == UINT64_MAX)

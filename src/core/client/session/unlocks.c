@@ -13,17 +13,10 @@
 void unlocks_note_change(struct remote *remote, const struct request *request)
 {
     struct unlocks *unlocks = &remote->locks.unlocks;
-    const bool ends_commit = unlocks->follows_sync && request->op.code == FS_UNLINK; /* UL3 */
-    unlocks->follows_sync = false;
-    if (ends_commit || !lock_count_all(remote->locks.table))
+    if (!lock_count_all(remote->locks.table))
         return;
     unlocks->last = remote->write_back.last;
     unlocks->program = request->program;
-}
-
-void unlocks_note_sync(struct remote *remote)
-{
-    remote->locks.unlocks.follows_sync = lock_count_all(remote->locks.table) > 0;
 }
 
 /* An exclusive lock in that range which is not of `range.owner`. */
@@ -57,7 +50,6 @@ bool unlocks_must_wait(struct remote *remote, const struct request *request)
     lock.ino = request->op.ino;
     if (request->op.code != FS_LOCK || (request->op.flags & FS_LOCK_TEST))
         return false;
-    unlocks->follows_sync = false;
     if (lock.type == LOCK_EXCLUSIVE || !remote_owes(remote) ||
         slots_first_unmade(remote) > unlocks->last || !lock_holds(remote->locks.table, 0, &lock) ||
         is_guarded(remote, lock))

@@ -8,8 +8,6 @@
  *        fails if one of them has. With none under way, it costs nothing.
  *   UL2  That does not hold for a shared lock of a program that has not made the last of them, nor
  *        while the mount keeps other machines from the whole file (M1 of io/fuse/shm.c).
- *   UL3  Nor for a removal that directly follows a sync under the same locks. That is how SQLite
- *        ends a commit, and its `synchronous` setting decides whether to sync the removal too.
  */
 #ifndef PACTFS_CLIENT_SESSION_UNLOCKS_H
 #define PACTFS_CLIENT_SESSION_UNLOCKS_H
@@ -21,7 +19,6 @@ struct remote;
 struct unlocks {
     uint64_t last;             /* the last change that UL1 covers */
     struct program_id program; /* that made it */
-    bool follows_sync;         /* UL3 */
     struct waiting_unlock {
         struct request *request;
         uint64_t after, since_ns;
@@ -31,7 +28,6 @@ struct unlocks {
 
 /* The request has been answered as change number write_back.last. */
 void unlocks_note_change(struct remote *remote, const struct request *request);
-void unlocks_note_sync(struct remote *remote);
 /* Before the lock table changes: will UL1 delay this request? */
 bool unlocks_must_wait(struct remote *remote, const struct request *request);
 /* It has taken effect here, and ends later. */
