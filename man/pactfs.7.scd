@@ -40,7 +40,7 @@ FUSE before protocol 7.47, except with the mount option *syncfs*. A crash leaves
 On a *strong* volume, *fsync*(2) returns when all earlier changes of that mount are on the disks of all members of the view. With
 _cache = write-through+invalidate_ every change waits for those disks.
 
-On a *mirror* volume, every change returns when a write quorum has it on disk. With _cache = write-back_ that holds for *fsync*.
+On a *mirror* volume, every change returns when both servers have it on disk, or one if the other does not answer. With _cache = write-back_ that holds for *fsync*.
 
 *pactfs explain* prints the guarantees of any volume.
 
@@ -50,7 +50,8 @@ On a *mirror* volume, every change returns when a write quorum has it on disk. W
 across a partition in volumes that accept writes on both sides. A deadlock across machines fails with EDEADLK.
 
 A silent machine loses the locks that others want. By default that takes 62.5 seconds, because a client with write-back has a grace
-period of a minute; with write-through it takes 2.5 seconds. Its programs then get EIO on writes to the file until they unlock or close it.
+period of a minute; with write-through it takes 2.5 seconds. The holders then get EIO for every change on that mount until they unlock or close
+the file.
 
 # SEE ALSO
 

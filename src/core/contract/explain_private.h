@@ -65,6 +65,7 @@ struct quorum_counts {
     uint32_t need;   /* votes with which everything goes on */
     uint32_t spared; /* so many replicas may be away, whichever they are */
     uint32_t disks;  /* that have the data of a change when it is answered, at least */
+    bool fills_all;  /* all copies have it while they answer, because no witness votes then */
 };
 struct quorum_counts quorum_counts_of(const struct contract *contract);
 

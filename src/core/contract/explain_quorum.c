@@ -18,6 +18,7 @@ struct quorum_counts quorum_counts_of(const struct contract *c)
         n.spared = n.copies - c->least;
     uint32_t voters = votes_fewest(c, c->write_votes);
     n.disks = voters > c->witnesses + c->least ? voters - c->witnesses : c->least;
+    n.fills_all = n.disks < n.copies && !c->vote_count && c->write_votes == n.copies;
     return n;
 }
 
@@ -40,7 +41,7 @@ static void say_durable(struct speaker *s, const struct contract *c, const struc
     s->topic = EXPLAIN_DURABLE;
     say(s,
         "When %s, replicas with %u of %u votes have %s on their disks, and the data is on %u %s at "
-        "least (min-replicas = %u). The others follow.",
+        "least (min-replicas = %u). %s",
         at_fsync   ? "fsync returns"
         : at_close ? "close or fsync returns"
                    : "a modifying call returns (write, create, rename, remove and all others, not "
@@ -49,7 +50,9 @@ static void say_durable(struct speaker *s, const struct contract *c, const struc
         at_fsync   ? "all earlier changes of that mount"
         : at_close ? "the file"
                    : "it",
-        n->disks, plural(n->disks, "disk", "disks"), c->least);
+        n->disks, plural(n->disks, "disk", "disks"), c->least,
+        n->fills_all ? "While all replicas with data answer, it is on all their disks."
+                     : "The others follow.");
     if (at_fsync) {
         say(s, "Other calls may return before (cache = write-back): their changes follow at once, "
                "in order, 16 MiB at most.");

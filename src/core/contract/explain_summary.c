@@ -72,6 +72,9 @@ static void durability(struct line *line, const struct contract *c)
                         : "the call");
     if (c->replicas == 1 || traits->independent)
         line_add(line, "one disk%s", traits->independent ? "; gossip spreads it" : "");
+    else if (traits->quorum && quorum_counts_of(c).fills_all)
+        line_add(line, "all %u disks, or at least %u during a failure", quorum_counts_of(c).copies,
+                 disks);
     else if (traits->quorum || traits->byzantine)
         line_add(line, "at least %u %s", disks, plural(disks, "disk", "disks"));
     else if (disks == c->replicas)
