@@ -71,11 +71,11 @@ struct cached {
     struct cached_range *ranges;  /* `few`, or allocated */
     struct cached_range few[CACHE_RANGES];
     uint32_t range_count, range_room, doubts;
-    uint32_t ahead; /* changes that were answered here and have yet to be made */
-    struct led led; /* the last of them */
-    bool ours;      /* nobody else has a lease on it */
+    uint32_t ahead;  /* changes that were answered here and have yet to be made */
+    struct led led;  /* the last of them */
+    bool ours;       /* nobody else has a lease on it */
     bool unexecuted; /* nor has had one since: PC1 of session/programs.h */
-    uint64_t used;  /* the order of the last request that has used that lease */
+    uint64_t used;   /* the order of the last request that has used that lease */
     uint8_t *header;
     uint32_t header_len;
     struct stamp token; /* of its open files, or ZERO: grantor.c, GR5 */

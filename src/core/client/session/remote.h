@@ -72,7 +72,7 @@ struct remote_options {
     bool total;              /* with `tokens`: all see all changes in one order: TK5 of tokens.c */
     enum contract_sync sync; /* with `tokens`: when others' changes have to be seen: acquired.c */
     bool synced; /* a change that was answered is on the disks only when it has been synced */
-    bool reports_closes; /* the volume has a change feed: see closes.h */
+    bool reports_closes;  /* the volume has a change feed: see closes.h */
     bool guards_programs; /* see core/contract/programs.h */
     /* Outlives it; see journal/unsent.h. NULL: unsent changes end with the process or session. */
     struct unsent_region *journal;
