@@ -18,6 +18,7 @@
 #include <sys/resource.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "backup/rollback_inode.h"
@@ -187,11 +188,37 @@ static uint64_t bytes_of(const struct stat *st)
     return S_ISREG(st->st_mode) ? (uint64_t)st->st_blocks * 512 : 0;
 }
 
+static void note_ids(struct rollback *r, const struct held_inode *inode)
+{
+    if (geteuid() == 0)
+        return;
+    r->other_ids = r->other_ids || inode->st.st_uid != geteuid() || inode->st.st_gid != getegid() ||
+                   getxattr(inode->path, "system.posix_acl_access", NULL, 0) > 0 ||
+                   (S_ISDIR(inode->st.st_mode) &&
+                    getxattr(inode->path, "system.posix_acl_default", NULL, 0) > 0);
+}
+
+/* Its names change unless a directory is restored over one. */
+static void note_ids_above(struct rollback *r, struct entry_at source, struct entry_at destination)
+{
+    struct held_inode above;
+    struct stat then, now;
+    if (fstatat(source.dir, source.name, &then, AT_SYMLINK_NOFOLLOW) == 0 &&
+        S_ISDIR(then.st_mode) &&
+        fstatat(destination.dir, destination.name, &now, AT_SYMLINK_NOFOLLOW) == 0 &&
+        S_ISDIR(now.st_mode))
+        return;
+    if (open_source((struct entry_at){destination.dir, "."}, &above))
+        note_ids(r, &above);
+    inode_release(&above);
+}
+
 static bool check_source(struct rollback *r, const struct level *level, const char *name)
 {
     struct held_inode then;
     if (!open_source((struct entry_at){level->source, name}, &then))
         return false;
+    note_ids(r, &then);
     if (!in_source(r, &then.st)) {
         struct source_inode *inode = zalloc(sizeof *inode);
         inode->id = id_of(&then.st);
@@ -214,6 +241,7 @@ static bool check_destination(struct rollback *r, const struct level *level, con
     if (now.fd < 0)
         return true;
     const struct level inner = {.destination = now.fd, .bytes = level->bytes};
+    note_ids(r, &now);
     *level->bytes += bytes_of(&now.st);
     bool good = S_ISDIR(now.st.st_mode)
                     ? each_name(r, now.fd, &inner, check_destination)
@@ -243,6 +271,7 @@ bool rollback_check(struct rollback *r, struct entry_at source, struct entry_at 
     uint64_t then = 0, now = 0;
     begin(r, destination);
     sync_mount(destination.dir); /* sizes and holes are known when cached writes have arrived */
+    note_ids_above(r, source, destination);
     return (check_destination(r, &(struct level){.destination = destination.dir, .bytes = &now},
                               destination.name) &&
             check_source(r, &(struct level){.source = source.dir, .bytes = &then}, source.name) &&

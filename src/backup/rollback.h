@@ -10,7 +10,7 @@
  *        links that it had. Exceptions: the caller cannot write the file, or its contents differ
  *        and it has gained a hard link outside the tree, which keeps the newer contents.
  *   RB3  Removals come before writes, and only blocks that differ are written. So the destination
- *        needs no quota for both states. With `shares`, a large file that differs gets the
+ *        needs no quota for both states. With `sharing`, a large file that differs gets the
  *        source's chunks instead.
  *   RB4  A run that was interrupted is completed by another one with the same arguments.
  *   RB5  The check fails if another program has locked a file of the destination. A file is locked
@@ -31,10 +31,16 @@ struct entry_at {
     const char *name;
 };
 
-/* Zero, but for `stop` and `shares`. */
+enum rollback_sharing {
+    SHARING_NONE,
+    SHARING_DONE,    /* the source is in the destination's mount, whose copies share chunks */
+    SHARING_REFUSED, /* it would be, but for a transaction: the first such file ends the run */
+};
+
+/* Zero, but for `stop` and `sharing`. */
 struct rollback {
     const volatile sig_atomic_t *stop; /* not 0: the work ends with EINTR */
-    bool shares; /* the source is in the destination's mount, whose copies share chunks */
+    enum rollback_sharing sharing;
     /* out */
     int error;                /* errno; EXDEV: something is mounted there; EWOULDBLOCK: RB5 */
     struct text failed;       /* where it failed, below the destination: "" or "/a/b" */
@@ -42,6 +48,8 @@ struct rollback {
     uint64_t not_chowned;     /* inodes whose owner the caller could not set */
     uint64_t attributes_lost; /* extended attributes that the caller could not set or remove */
     uint64_t new_directories; /* that are other inodes than in the source, so without its quota */
+    bool must_share;          /* SHARING_REFUSED has ended the run */
+    bool other_ids;           /* rollback_check met ACLs or others' IDs; never for root */
     /* private */
     uint64_t mount;
     struct entry_at top;

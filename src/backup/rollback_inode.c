@@ -104,6 +104,11 @@ static bool match_chunk(const struct pair *p, off_t at, size_t len)
 
 static bool share_data(const struct pair *p, off_t at, off_t end)
 {
+    if (p->r->sharing == SHARING_REFUSED) {
+        p->r->must_share = true;
+        errno = ENOTSUP;
+        return false;
+    }
     for (off_t into = at; at < end;) {
         errno = EINTR;
         if (*p->r->stop)
@@ -119,7 +124,8 @@ static bool share_data(const struct pair *p, off_t at, off_t end)
 
 static bool match_data(const struct pair *p, off_t at, off_t end)
 {
-    if (p->writes && p->r->shares && p->size > (off_t)BLOCK) /* a smaller file has no chunks */
+    if (p->writes && p->r->sharing != SHARING_NONE &&
+        p->size > (off_t)BLOCK) /* a smaller file has no chunks */
         return share_data(p, at, end);
     for (; at < end; at += (off_t)ROLLBACK_CHUNK) {
         size_t left = (size_t)(end - at);

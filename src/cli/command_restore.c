@@ -37,12 +37,13 @@
 #define VIEW_WAIT_S 60u /* programs on the mount would wait for a view change, too */
 
 struct restoring {
-    const char *at;           /* as it was given */
-    char path[HOME_PATH_MAX]; /* what is to come back */
-    char from[PLACE_MAX];     /* where it is as it was */
-    char draft[PLACE_MAX];    /* the copy, beside `path`, while it is made */
-    char beside[PLACE_MAX];   /* what it is called when `path` is taken */
-    char then[HOME_PATH_MAX]; /* where the volume is mounted as it was; "": nowhere */
+    const char *at;              /* as it was given */
+    char exact[FS_NAME_MAX + 1]; /* the same, in a form that means it later too */
+    char path[HOME_PATH_MAX];    /* what is to come back */
+    char from[PLACE_MAX];        /* where it is as it was */
+    char draft[PLACE_MAX];       /* the copy, beside `path`, while it is made */
+    char beside[PLACE_MAX];      /* what it is called when `path` is taken */
+    char then[HOME_PATH_MAX];    /* where the volume is mounted as it was; "": nowhere */
     char home[HOME_PATH_MAX];
     const char *mount;                   /* where the volume is mounted as it is */
     struct entry_at source, destination; /* `from` and `path` */
@@ -202,59 +203,98 @@ struct transacted {
     char failed[HOME_PATH_MAX];
 };
 
-static bool roll_back_inside(void *ctx)
+static bool roll_back_inside(void *ctx, int dir)
 {
     struct transacted *t = ctx;
     struct restoring *r = t->restoring;
-    const struct entry_at destination = open_entry(r->path);
-    r->rollback.error = destination.dir < 0 ? errno : 0;
-    const bool good = destination.dir >= 0 && rollback_run(&r->rollback, r->source, destination);
+    if (r->rollback.sharing == SHARING_DONE)
+        r->rollback.sharing = SHARING_REFUSED;
+    const bool good =
+        rollback_run(&r->rollback, r->source, (struct entry_at){dir, r->destination.name});
     t->result = r->rollback;
     snprintf(t->failed, sizeof t->failed, "%s", text_string(&r->rollback.failed));
     return good;
 }
 
-/* Other users' transactions see no owners, and none shares chunks. False: nothing was done. */
-static bool put_over_atomically(const struct arguments *arguments, struct restoring *r, int *code)
+static void say_why_not_atomic(const struct restoring *r, const struct mounting_end *end,
+                               struct store_error *why)
 {
-    enum mounting_outcome outcome;
-    if (!r->then[0] || r->rollback.shares || geteuid() != 0 || interrupted)
-        return false;
+    if (end->outcome == TRANSACTION_ROLLED_BACK)
+        err_say(why, ERR_NOTSUP, "a transaction cannot share the chunks of large files.");
+    else if (end->outcome == TRANSACTION_TOO_LARGE)
+        err_say(why, ERR_LIMIT, "the changes are too large for a transaction.");
+    else if (end->error.text[0])
+        *why = end->error;
+    else if (r->then[0] && r->rollback.other_ids)
+        err_say(why, ERR_PERM,
+                "on your own mount, a transaction cannot keep other owners, groups or ACLs.");
+    else
+        err_say(why, ERR_NOTSUP, "this mount serves no transaction.");
+}
+
+/* False: nothing was done, and `why` has the reason. */
+static bool put_over_atomically(const struct arguments *arguments, struct restoring *r, int *code,
+                                struct store_error *why)
+{
+    char above[HOME_PATH_MAX];
+    struct mounting_end end;
     struct transacted *t =
         mmap(NULL, sizeof *t, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (t == MAP_FAILED)
-        return false;
+    if (t == MAP_FAILED) {
+        *code = complain("out of memory. Nothing was changed");
+        return true;
+    }
     t->restoring = r;
-    *code = txn_function_run(arguments, &(struct txn_function){r->mount, roll_back_inside, t},
-                             &outcome);
+    snprintf(above, sizeof above, "%.*s", (int)(last_name(r->path) - r->path), r->path);
+    const struct txn_function function = {.mount = r->mount,
+                                          .dir = above,
+                                          .serves_itself = r->then[0] && !r->rollback.other_ids,
+                                          .run = roll_back_inside,
+                                          .ctx = t};
+    *code = txn_function_run(arguments, &function, &end);
     hear_signals();
-    if (outcome == TRANSACTION_COMMITTED) {
+    const bool impossible = end.outcome == TRANSACTION_NOT_BEGUN ||
+                            end.outcome == TRANSACTION_TOO_LARGE ||
+                            (end.outcome == TRANSACTION_ROLLED_BACK && t->result.must_share);
+    if (impossible) {
+        say_why_not_atomic(r, &end, why);
+    } else if (end.outcome == TRANSACTION_COMMITTED) {
         r->rollback.not_chowned = t->result.not_chowned;
         r->rollback.attributes_lost = t->result.attributes_lost;
         r->rollback.new_directories = t->result.new_directories;
         *code = say_restored(r);
-    } else if (outcome == TRANSACTION_ROLLED_BACK) {
+    } else if (end.outcome == TRANSACTION_ROLLED_BACK) {
         r->rollback.error = t->result.error ? t->result.error : EINTR;
         text_add(&r->rollback.failed, "%s", t->failed);
         *code = say_failure(r, "Nothing was changed");
-    } else if (outcome == TRANSACTION_TOO_LARGE) {
-        (void)complain(
-            "warning: the changes are too large for a transaction, so they are made one by one");
     }
     munmap(t, sizeof *t);
-    return outcome != TRANSACTION_NOT_BEGUN && outcome != TRANSACTION_TOO_LARGE;
+    return !impossible;
+}
+
+/* The warning comes first, because a process that is killed says nothing. */
+static int put_over_in_place(struct restoring *r, const struct store_error *why)
+{
+    char at[sizeof r->exact * 4 + 3];
+    snprintf(at, sizeof at, "%s", shell_word(r->exact));
+    (void)complain("warning: this restore is not atomic: %s If it is interrupted, finish it with: "
+                   "pactfs restore %s --at %s --overwrite",
+                   why->text, shell_word(r->path), at);
+    if (rollback_run(&r->rollback, r->source, r->destination))
+        return say_restored(r);
+    (void)say_failure(r, "It is partly restored");
+    return complain("to finish it: pactfs restore %s --at %s --overwrite", shell_word(r->path), at);
 }
 
 static int put_over(const struct arguments *arguments, struct restoring *r)
 {
+    struct store_error why;
+    int code = EXIT_FAILED;
     if (!rollback_check(&r->rollback, r->source, r->destination))
         return say_failure(r, "Nothing was changed");
-    int code = EXIT_FAILED;
-    if (put_over_atomically(arguments, r, &code))
-        return code;
-    if (!rollback_run(&r->rollback, r->source, r->destination))
-        return say_failure(r, "It is partly restored; run the same command again to complete it");
-    return say_restored(r);
+    if (interrupted)
+        return complain("interrupted; nothing was changed");
+    return put_over_atomically(arguments, r, &code, &why) ? code : put_over_in_place(r, &why);
 }
 
 static int say_both_there(const struct restoring *r)
@@ -437,9 +477,10 @@ static void prefer_sharing(struct restoring *r, const struct mount_start *start)
         !(st.st_ino >> SNAPSHOTS_SHIFT))
         return;
     memcpy(from + top, below, strlen(below) + 1);
-    r->rollback.shares = exists(from);
-    if (r->rollback.shares)
-        memcpy(r->from, from, strlen(from) + 1);
+    if (!exists(from))
+        return;
+    r->rollback.sharing = SHARING_DONE;
+    memcpy(r->from, from, strlen(from) + 1);
 }
 
 /* The mount table has the path that a mounted subdirectory had when this machine last saw it, and
@@ -478,6 +519,10 @@ static int from_cell(const struct arguments *arguments, struct restoring *r,
     int code = find_present_path(volume, inside);
     if (code == EXIT_DONE)
         code = snapshot_or_moment(home, r->at, &start);
+    if (code == EXIT_DONE && !start.snapshot)
+        snprintf(r->exact, sizeof r->exact, "@%llu.%09llu",
+                 (unsigned long long)start.at_ns / 1000000000,
+                 (unsigned long long)start.at_ns % 1000000000);
     if (code == EXIT_DONE)
         code = mount_then(r, &start);
     snprintf(r->from, sizeof r->from, "%.200s%s", r->then, inside);
@@ -495,16 +540,15 @@ static int from_cell(const struct arguments *arguments, struct restoring *r,
 static int from_relay(const struct arguments *arguments, struct restoring *r,
                       const struct volume_ref *volume)
 {
-    char at[FS_NAME_MAX + 1];
     struct store_error why;
     bool itself;
     struct earlier_wish wish = {
-        .at = at, .path = volume->inside, .dir = nearest_directory(r->path, &itself)};
+        .at = r->exact, .path = volume->inside, .dir = nearest_directory(r->path, &itself)};
     wish.name = itself ? "" : last_name(r->path);
     r->mount = volume->origin.point;
     snprintf(r->from, sizeof r->from, "./" EARLIER_ENTRY);
     struct errand *errand = volume_errand(volume);
-    int code = errand ? snapshot_or_time(errand, r->at, at) : EXIT_FAILED;
+    int code = errand ? snapshot_or_time(errand, r->at, r->exact) : EXIT_FAILED;
     const int dir = code == EXIT_DONE ? earlier_ask(errand, &wish, &why) : -1;
     if (code == EXIT_DONE && dir < 0)
         code = complain("%s cannot be restored: %s", r->path, why.text);
@@ -526,7 +570,7 @@ static int from_local(const struct arguments *arguments, struct restoring *r, co
     const char *name = strrchr(r->path, '/');
     snprintf(r->from, sizeof r->from, "%s/.snapshots/%s", dir, r->at);
     r->mount = dir;
-    r->rollback.shares = shares_chunks(dir);
+    r->rollback.sharing = shares_chunks(dir) ? SHARING_DONE : SHARING_NONE;
     if (strchr(r->at, '/') || !r->at[0] || strcmp(r->at, ".") == 0 || strcmp(r->at, "..") == 0 ||
         !exists(r->from))
         return snapshot_local_missing(dir, r->at);
@@ -607,6 +651,7 @@ int command_restore(const struct arguments *arguments)
     char dir[HOME_PATH_MAX];
     if (!r.at)
         return ask_for_moment(arguments);
+    snprintf(r.exact, sizeof r.exact, "%s", r.at);
     int code = named_path(arguments->words[0], r.path);
     if (code != EXIT_DONE)
         return code;

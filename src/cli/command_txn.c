@@ -52,6 +52,7 @@ struct shared_state {
     struct mounting_end end;
     struct txn_input input;
     struct txn_returned returned;
+    bool function_has_run;
 };
 
 static struct shared_state *shared;
@@ -127,7 +128,7 @@ _Noreturn static void carry_out(struct attempt *attempt)
         txn_originals_add_view(&attempt->originals, attempt->proxy.mounts[i].point);
     for (uint32_t i = 0; i < attempt->places.count; i++)
         txn_originals_add_view(&attempt->originals, attempt->places.items[i].dir);
-    attempt->transaction.creating = attempt->command.function ? NULL : txn_originals_hold;
+    attempt->transaction.creating = attempt->command.worker.function ? NULL : txn_originals_hold;
     attempt->transaction.ctx = &attempt->originals;
     attempt->transaction.abandoned = return_originals;
     const int code = transact(attempt);
@@ -148,20 +149,25 @@ static void await_processes(int lifeline[2])
 static void try(struct attempt *attempt)
 {
     struct mounting_end *end = attempt->transaction.end;
+    struct txn_worker *worker = &attempt->command.worker;
     int lifeline[2] = {-1, -1};
     end->outcome = TRANSACTION_NOT_BEGUN;
     end->status = 0;
     end->error.text[0] = 0;
     shared->returned = (struct txn_returned){0};
     fflush(NULL);
-    const pid_t pid = running = pipe2(lifeline, O_CLOEXEC) == 0 ? process_fork_tied(SIGTERM) : -1;
+    const bool ready = (!worker->function || txn_worker_start(worker, &shared->function_has_run)) &&
+                       pipe2(lifeline, O_CLOEXEC) == 0;
+    const pid_t pid = running = ready ? process_fork_tied(SIGTERM) : -1;
     if (pid == 0)
         carry_out(attempt);
     if (pid < 0) {
         err_say(&end->error, ERR_IO, "cannot start a process: %s.", strerror(errno));
+        txn_worker_end(worker);
         return;
     }
     await_processes(lifeline);
+    txn_worker_end(worker);
     running = 0;
     const int status = process_wait(pid);
     if (WIFSIGNALED(status) && end->outcome == TRANSACTION_NOT_BEGUN) {
@@ -232,8 +238,12 @@ static void report_originals(const struct txn_returned *returned)
             "files that the command had moved into the transaction were put back: %u, such as %s",
             returned->restored, returned->first);
     if (returned->directories)
-        complain("their directories were made again: private, and without symbolic links or empty "
-                 "directories. Check them before you run the command again");
+        complain("some of their directories were made again: private, and with nothing but those "
+                 "files. Check them before you run the command again");
+    if (returned->renamed)
+        complain("%u of them are called NAME.~1~ or the like now, because their names were taken. "
+                 "Check them before you run the command again",
+                 returned->renamed);
 }
 
 static bool may_succeed_again(enum mounting_outcome outcome)
@@ -245,11 +255,11 @@ static void try_until_settled(struct attempt *attempt, uint64_t retry)
 {
     struct mounting_end *end = attempt->transaction.end;
     catch_endings(&attempt->command.endings);
-    if (retry && !attempt->command.function)
+    if (retry && !attempt->command.worker.function)
         txn_input_open(&shared->input);
     try(attempt);
     while (may_succeed_again(end->outcome) && attempt->number < retry && !end->signal &&
-           !shared->returned.failed && !shared->returned.directories) {
+           !shared->returned.failed && !shared->returned.directories && !shared->returned.renamed) {
         int failure = txn_input_rewind(&shared->input);
         if (failure) {
             complain("the command is not run again, because its standard input could not be saved "
@@ -385,23 +395,27 @@ int command_txn(const struct arguments *arguments)
 }
 
 int txn_function_run(const struct arguments *arguments, const struct txn_function *function,
-                     enum mounting_outcome *outcome)
+                     struct mounting_end *end)
 {
     static struct attempt attempt;
-    *outcome = TRANSACTION_NOT_BEGUN;
+    const char *const words[] = {function->mount, NULL};
+    *end = (struct mounting_end){.outcome = TRANSACTION_NOT_BEGUN};
     shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (shared == MAP_FAILED || getenv(TRANSACTION_VARIABLE))
         return EXIT_FAILED;
     attempt.transaction.end = &shared->end;
     attempt.command =
-        (struct txn_command){.function = function, .cwd = "/", .input = &shared->input};
-    if (choose_places(arguments, (const char *const[]){function->mount, NULL}, &attempt) !=
-        EXIT_DONE)
+        (struct txn_command){.worker.function = function, .cwd = "/", .input = &shared->input};
+    txn_proxy_choose(&attempt.proxy, words);
+    if (!attempt.proxy.count &&
+        (!function->serves_itself || choose_places(arguments, words, &attempt) != EXIT_DONE))
         return EXIT_FAILED;
     try_until_settled(&attempt, FUNCTION_RETRY);
-    *outcome = shared->end.outcome;
-    if (*outcome == TRANSACTION_NOT_BEGUN || *outcome == TRANSACTION_TOO_LARGE ||
-        *outcome == TRANSACTION_ROLLED_BACK)
+    *end = shared->end;
+    if (end->outcome == TRANSACTION_INTERRUPTED && !shared->function_has_run && !end->signal)
+        end->outcome = TRANSACTION_NOT_BEGUN; /* its namespaces were refused */
+    if (end->outcome == TRANSACTION_NOT_BEGUN || end->outcome == TRANSACTION_TOO_LARGE ||
+        end->outcome == TRANSACTION_ROLLED_BACK)
         return EXIT_FAILED;
-    return report(&shared->end, attempt.number + 1);
+    return report(end, attempt.number + 1);
 }

@@ -3,6 +3,7 @@
 """Ordinary users: the volumes that they create, and their trash, versions and snapshots on root's mount."""
 import json
 import os
+import struct
 import subprocess
 import time
 
@@ -10,6 +11,11 @@ from harness import case, cell, supervisor, users
 from harness.processes import PACTFS, PATIENCE_S, free_port, run
 
 ANN, BOB, TEAM = 1001, 1002, 2000
+
+
+def read(path):
+    with open(path, 'rb') as file:
+        return file.read()
 
 
 class Users(cell.Mounting):
@@ -180,6 +186,42 @@ class RootsMount(Users):
         self.homes([])
         self.sh(ANN, 'echo only > ~/file; pactfs txn m -- sh -c "mv ~/file m/ann; exit 9"', code=9)
         self.assertEqual(self.sh(ANN, 'test -O ~/file; ls m/ann; cat ~/file'), 'only\n')
+        listing = 'find ~/tree -printf "%P %M %U %l\\n" | sort'
+        before = self.sh(ANN, f'mkdir -p ~/tree/empty; chmod 751 ~/tree; ln -s far ~/tree/link; mkfifo ~/tree/fifo; {listing}')
+        self.sh(ANN, 'pactfs txn m -- sh -c "mv ~/tree m/ann && exit 9"', code=9)
+        self.assertEqual(self.sh(ANN, listing), before)
+
+    def test_overwriting_is_atomic(self):
+        """The files keep a group and an ACL, which a transaction's own namespace cannot name."""
+        self.cell_of(2)
+        top = self.homes(['versions=write(1h)']).where + '/ann/d'
+        names = [f'{top}/{number:02}' for number in range(40)]
+        self.sh(ANN, f'mkdir m/ann/d; cd m/ann/d; for n in $(seq -w 0 39); do echo old > $n; done; chgrp {TEAM} . *; sync .', groups=[TEAM])
+        acl = struct.pack('<I' + 'HHi' * 5, 2, 1, 6, -1, 2, 4, BOB, 4, 4, -1, 0x10, 4, -1, 0x20, 4, -1)
+        os.setxattr(names[-1], 'system.posix_acl_access', acl)
+        self.pactfs('snapshot', 'create', 'homes', 'monday')
+        for at in 'monday', f'@{self.now(ANN)}':
+            self.sh(ANN, 'cd m/ann/d; for n in *; do echo new > $n; done; rm 39; echo new > 39; sync .')
+            command = [*users.become(ANN, [TEAM]), 'pactfs', 'restore', top, '--at', at, '--overwrite']
+            with subprocess.Popen(command, env=users.environment(self.programs, f'{self.top}/home{ANN}'), cwd=self.top) as restore:
+                self.wait_for('a file is restored', lambda: any(read(name) == b'old\n' for name in names[:-1]))
+                restore.kill()
+            self.assertEqual({(read(name), self.owner(name)) for name in names}, {(b'old\n', (ANN, TEAM))})
+            self.assertEqual(os.getxattr(names[-1], 'system.posix_acl_access'), acl)
+
+    def test_a_restore_without_a_transaction_says_how_to_finish_it(self):
+        run(PACTFS, 'up', f'{self.top}/local', '--mount', f'{self.top}/m')
+        users.home_of(ANN, f'{self.top}/m/ann')
+        self.sh(ANN, 'mkdir -p m/ann/d/sub; echo old | tee m/ann/d/file > m/ann/d/sub/file')
+        run(PACTFS, 'snapshot', 'create', f'{self.top}/m', 'monday')
+        self.sh(ANN, 'echo new > m/ann/d/file')
+        os.chown(f'{self.top}/m/ann/d/sub', 0, 0)
+        os.mkdir(f'{self.top}/m/ann/d/sub/roots')
+        said = self.sh(ANN, 'pactfs restore m/ann/d --at monday --overwrite', code=1)
+        self.assertRegex(said, '(?s)not atomic.*partly restored')
+        os.chown(f'{self.top}/m/ann/d/sub', ANN, ANN)
+        self.sh(ANN, said.split('to finish it: ')[1])
+        self.assertEqual(self.sh(ANN, 'cat m/ann/d/file; ls m/ann/d/sub'), 'old\nfile\n')
 
     def test_a_mount_of_one_directory_shows_no_more(self):
         self.cell_of(2)

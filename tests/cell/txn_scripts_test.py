@@ -80,12 +80,45 @@ class Scripts(site.Case):
         before = os.stat(self.path('one'))
         said = self.txn('mv $T/one $T/log $T/tree $A; cp $T/copied $A; echo next > $T/log; echo made > $T/new; mv $T/new $A;'
                         'echo 1 > $T/scratch; cp $T/scratch $A; rm $T/scratch; exit 9', code=9)
-        self.assertIn('put back: 4', said)
+        self.assertIn('put back: 6', said)
         self.assertEqual([site.read(self.path(name)) for name in ('one', 'log', 'log.~1~', 'tree/deep/two', 'new')],
                          [b'one', b'next\n', b'log', b'tree/deep/two', b'made\n'])
         after = os.stat(self.path('one'))
         self.assertEqual((after.st_mode, after.st_mtime_ns), (before.st_mode, before.st_mtime_ns))
         self.assertEqual(sorted(os.listdir(self.a)), ['dir', 'file'])
+
+    def make_tree(self):
+        """Of every kind of file that an ordinary user can make."""
+        subprocess.run(['sh', '-ec', 'mkdir -p out/tree/empty out/tree/deep out/lone; cd out; echo data > tree/deep/file; ln tree/deep/file tree/twin;'
+                        'ln -s deep/file tree/link; mkfifo -m 620 tree/fifo pipe; ln -s nowhere dangling; ln -s out ../alias;'
+                        'chmod 2750 tree; chmod 1777 tree/empty; chmod 705 lone; chown -h 7:8 tree/deep tree/link;'
+                        'find . -mindepth 1 -exec touch -h -d @1000000 {} +'], cwd=self.path(''), check=True)
+        return self.listing(self.path('out'))
+
+    def listing(self, top):
+        return sorted(subprocess.check_output(['find', top, '-mindepth', '1', '-printf', '%P %M %U:%G %T@ %l ', '!', '-type', 'd', '-printf', '%n %s',
+                                               ',', '-printf', '\n'], text=True).splitlines())
+
+    def test_a_rollback_puts_back_every_kind_of_file(self):
+        before, out = self.make_tree(), self.path('out')
+        relative = os.path.relpath(out, f'{self.a}/dir')
+        for script in ('mv $T/out/* $A', f'cd $A/dir; mv -t . -- {relative}/*', 'mv $T/alias/tree/deep $T/alias/pipe $A; cd $T/out; touch -r lone tree; mv tree/ lone $A',
+                       'for name in $T/out/*; do mv $name $A; done'):
+            with self.subTest(script):
+                self.assertIn('put back', self.txn(f'{script} || exit 8; exit 9', code=9))
+                self.assertEqual(self.listing(out), before)
+        self.assertEqual(sorted(os.listdir(self.a)), ['dir', 'file'])
+
+        self.assertIn('names were taken', self.txn('mv $T/out $A; mkdir $T/out; exit 9', code=9))
+        self.assertEqual((self.listing(out + '.~1~'), os.listdir(out)), (before, []))
+
+    def test_a_retry_moves_the_tree_again(self):
+        before = self.make_tree()
+        txn = self.begin(f'cat $A/file > $A/seen; mv $T/out $A; test -e $T/again || {{ touch $T/again; {PAUSE}; }}', '--retry', '1')
+        with self.paused(txn):
+            site.write(f'{self.a}/file', b'new\n')
+        self.end(txn)
+        self.assertEqual((self.listing(f'{self.a}/out'), os.path.exists(self.path('out'))), (before, False))
 
     def test_a_retry_moves_the_file_again(self):
         site.write(self.path('one'), b'one')

@@ -18,21 +18,42 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "cli/dir_path.h"
+#include "cli/txn/mv_operands.h"
 #include "core/base/assert.h"
+#include "core/base/bytes.h"
+#include "io/nofollow.h"
 #include "io/os/mountinfo.h"
-#include "io/whole_file.h"
 
 #define SPARE_DESCRIPTORS 256 /* for the process's other work */
 #define COPY_BYTES        (1u << 30)
 #define OTHER_NAMES       1000u
+#define FD_PATH_MAX       32u
 #define DELETED           " (deleted)"
 
-struct original {
-    uint64_t device, ino; /* the key */
-    int fd;               /* O_PATH */
-    char *path;
+struct identity {
+    uint64_t device, ino;
+    uint64_t name; /* a hash of the path, for a file's further names; else 0 */
 };
-static const struct hash_shape shape = {2 * sizeof(uint64_t), sizeof(struct original)};
+
+struct original {
+    struct identity id;     /* the key */
+    struct identity parent; /* its directory, if mv is moving it; else zero */
+    int fd;                 /* O_PATH */
+    bool is_new;            /* made during the attempt */
+    bool tried;             /* to put it back */
+    struct stat st;         /* when it was held: emptying a directory changes its times */
+    char *path;
+    char *back; /* where it was put back; or NULL */
+};
+static const struct hash_shape shape = {sizeof(struct identity), sizeof(struct original)};
+static const struct hash_shape run_shape = {sizeof(struct mv_run), sizeof(struct mv_run)};
+
+static const char *fd_path(int fd, char out[FD_PATH_MAX])
+{
+    (void)snprintf(out, FD_PATH_MAX, "/proc/self/fd/%d", fd);
+    return out;
+}
 
 void txn_originals_add_view(struct txn_originals *originals, const char *point)
 {
@@ -43,29 +64,35 @@ void txn_originals_add_view(struct txn_originals *originals, const char *point)
 
 /* --- holding --- */
 
-/* The command runs by now, so its own limit stays. The view is the last mount at its point. */
-static void prepare(struct txn_originals *originals)
-{
-    struct mount_table table;
-    struct rlimit limit;
-    originals->knows_views = true;
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
-        setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit.rlim_max, limit.rlim_max});
-    if (!mount_table_open(&table, 0))
-        return;
-    for (struct mount_entry entry; mount_table_next(&table, &entry);)
-        for (uint32_t i = 0; i < originals->count; i++)
-            if (strcmp(entry.dir, originals->points[i]) == 0)
-                originals->views[i] = makedev(entry.major, entry.minor);
-    mount_table_close(&table);
-}
-
 static bool is_view(const struct txn_originals *originals, dev_t device)
 {
     for (uint32_t i = 0; i < originals->count; i++)
         if (originals->views[i] == device)
             return true;
     return false;
+}
+
+/* The command runs by now, so its own limit stays. The view is the last mount at its point. */
+static void prepare(struct txn_originals *originals, uint32_t thread)
+{
+    struct mount_table table;
+    struct rlimit limit;
+    originals->knows_views = true;
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
+        setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit.rlim_max, limit.rlim_max});
+    for (uint32_t i = 0; i < originals->count; i++)
+        text_add(&originals->view_points, "%s%c", originals->points[i], 0);
+    (void)mount_table_open(&table, 0);
+    for (struct mount_entry entry; mount_table_next(&table, &entry);)
+        for (uint32_t i = 0; i < originals->count; i++)
+            if (strcmp(entry.dir, originals->points[i]) == 0)
+                originals->views[i] = makedev(entry.major, entry.minor);
+    mount_table_close(&table);
+    (void)mount_table_open(&table, thread);
+    for (struct mount_entry entry; mount_table_next(&table, &entry);)
+        if (is_view(originals, makedev(entry.major, entry.minor)))
+            text_add(&originals->view_points, "%s%c", entry.dir, 0);
+    mount_table_close(&table);
 }
 
 static bool is_new(const struct txn_originals *originals, const struct statx *st)
@@ -76,14 +103,57 @@ static bool is_new(const struct txn_originals *originals, const struct statx *st
                                                   : st->stx_btime.tv_nsec > began->tv_nsec);
 }
 
-static bool is_mv(uint32_t thread)
+static bool examine(int dir, const char *name, int flags, struct statx *st)
 {
-    char path[32];
-    snprintf(path, sizeof path, "/proc/%u/comm", thread);
-    char *name = whole_file_read(path, NULL);
-    const bool found = name && strcmp(name, "mv\n") == 0;
-    free(name);
-    return found;
+    return statx(dir, name, flags | AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT,
+                 STATX_BASIC_STATS | STATX_BTIME, st) == 0;
+}
+
+static struct identity inode_of(const struct statx *st)
+{
+    return (struct identity){makedev(st->stx_dev_major, st->stx_dev_minor), st->stx_ino, 0};
+}
+
+/* NFS renames a deleted file that is in use. */
+static bool is_deleted(const struct original *file)
+{
+    char link[FD_PATH_MAX], now[PATH_MAX + sizeof DELETED] = "";
+    const ssize_t length = readlink(fd_path(file->fd, link), now, sizeof now - 1);
+    const ssize_t mark = sizeof DELETED - 1;
+    return strcmp(now, file->path) != 0 &&
+           ((length > mark && strcmp(now + length - mark, DELETED) == 0) || strstr(now, "/.nfs"));
+}
+
+/* Or has the file that is held been renamed to `path`? */
+static bool is_other_name(const struct original *held, const struct statx *st, const char *path)
+{
+    return !S_ISDIR(st->stx_mode) && strcmp(held->path, path) != 0 &&
+           (st->stx_nlink > 1 || is_deleted(held));
+}
+
+/* Takes `fd`, which may be -1 with errno. NULL with errno: EMFILE if no descriptor is left. */
+static struct original *hold(struct txn_originals *originals, int fd, const struct statx *st,
+                             const char *path)
+{
+    struct original file = {.id = inode_of(st), .fd = fd, .is_new = is_new(originals, st)};
+    struct original *known = hash_find(&originals->files, shape, &file.id);
+    struct rlimit limit;
+    if (fd < 0)
+        return NULL;
+    if (known && is_other_name(known, st, path)) {
+        file.id.name = checksum64(path, strlen(path), 0) | 1;
+        known = hash_find(&originals->files, shape, &file.id);
+    }
+    if (known || fstat(fd, &file.st) != 0 || getrlimit(RLIMIT_NOFILE, &limit) != 0 ||
+        originals->files.count + SPARE_DESCRIPTORS >= limit.rlim_cur) {
+        close(fd);
+        errno = EMFILE;
+        return known;
+    }
+    file.path = allocated(strdup(path));
+    known = hash_add(&originals->files, shape, &file.id, NULL);
+    *known = file;
+    return known;
 }
 
 /* A link in /proc/PID/fd has the descriptor's access mode as its permissions. */
@@ -94,61 +164,94 @@ static bool is_for_reading(int dir, const char *name)
            (link.st_mode & S_IRUSR);
 }
 
-/* False: it is an original, and no descriptor is left for it. */
-static bool hold(struct txn_originals *originals, uint32_t thread, int dir, const char *name)
+/* TO1, TO2. False: it is an original, and no descriptor is left for it. */
+static bool hold_open_file(struct txn_originals *originals, bool by_mv, int dir, const char *name)
 {
     char path[PATH_MAX] = "";
     struct statx st;
-    struct rlimit limit;
-    if (!is_for_reading(dir, name) ||
-        statx(dir, name, AT_STATX_DONT_SYNC, STATX_BASIC_STATS | STATX_BTIME, &st) != 0)
+    if (!is_for_reading(dir, name) || !examine(dir, name, 0, &st) || !S_ISREG(st.stx_mode) ||
+        !st.stx_nlink || is_view(originals, inode_of(&st).device) ||
+        (is_new(originals, &st) && !by_mv) || readlinkat(dir, name, path, sizeof path - 1) <= 0)
         return true;
-    struct original file = {makedev(st.stx_dev_major, st.stx_dev_minor), st.stx_ino, -1, NULL};
-    if (!S_ISREG(st.stx_mode) || !st.stx_nlink || is_view(originals, file.device) ||
-        hash_find(&originals->files, shape, &file) ||
-        (is_new(originals, &st) && !is_mv(thread)) || /* TO2 */
-        readlinkat(dir, name, path, sizeof path - 1) <= 0)
-        return true;
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 ||
-        originals->files.count + SPARE_DESCRIPTORS >= limit.rlim_cur)
-        return false;
-    file.fd = openat(dir, name, O_PATH | O_CLOEXEC);
-    if (file.fd < 0)
-        return errno == ENOENT;
-    file.path = allocated(strdup(path));
-    *(struct original *)hash_add(&originals->files, shape, &file, NULL) = file;
-    return true;
+    return hold(originals, openat(dir, name, O_PATH | O_CLOEXEC), &st, path) || errno == ENOENT;
 }
 
-bool txn_originals_hold(void *ctx, uint32_t thread)
+static bool hold_open_files(struct txn_originals *originals, uint32_t thread, bool by_mv)
 {
-    struct txn_originals *originals = ctx;
     char path[32];
     bool held = true;
-    if (!originals->knows_views)
-        prepare(originals);
     snprintf(path, sizeof path, "/proc/%u/fd", thread);
     DIR *dir = opendir(path);
     if (!dir)
         return true;
     for (const struct dirent *entry; (entry = readdir(dir));)
-        held &= hold(originals, thread, dirfd(dir), entry->d_name);
+        held &= hold_open_file(originals, by_mv, dirfd(dir), entry->d_name);
     closedir(dir);
-    return held || !is_mv(thread);
+    return held;
+}
+
+static bool hold_tree(struct txn_originals *originals, char path[PATH_MAX], struct identity parent);
+
+/* mv cannot copy a directory that cannot be listed, and deletes nothing then. */
+static bool hold_entries(struct txn_originals *originals, char path[PATH_MAX], struct identity id)
+{
+    const size_t len = strlen(path);
+    bool held = true;
+    DIR *dir = opendir(path);
+    if (!dir)
+        return errno != EMFILE;
+    for (const struct dirent *entry; held && (entry = readdir(dir)); path[len] = 0)
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+            held = (size_t)snprintf(path + len, PATH_MAX - len, "/%s", entry->d_name) <
+                       PATH_MAX - len &&
+                   hold_tree(originals, path, id);
+    closedir(dir);
+    return held;
+}
+
+/* TO4. One that was held before may have been renamed or changed since. */
+static bool hold_tree(struct txn_originals *originals, char path[PATH_MAX], struct identity parent)
+{
+    struct statx st;
+    if (path_in_views(&originals->view_points, path) ||
+        !examine(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, &st))
+        return true;
+    struct original *file = hold(originals, open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC), &st, path);
+    if (!file)
+        return errno == ENOENT;
+    free(file->path);
+    file->path = allocated(strdup(path));
+    file->parent = parent;
+    (void)fstat(file->fd, &file->st);
+    return !S_ISDIR(st.stx_mode) || hold_entries(originals, path, file->id);
+}
+
+static bool hold_operand(void *ctx, char path[PATH_MAX])
+{
+    char above[PATH_MAX];
+    struct statx st;
+    (void)snprintf(above, sizeof above, "%.*s/", (int)(strrchr(path, '/') - path), path);
+    return !examine(AT_FDCWD, above, 0, &st) || hold_tree(ctx, path, inode_of(&st));
+}
+
+bool txn_originals_hold(void *ctx, uint32_t thread)
+{
+    struct txn_originals *originals = ctx;
+    struct mv_run run;
+    if (!originals->knows_views)
+        prepare(originals, thread);
+    const bool by_mv = mv_run_of(thread, &run);
+    if (by_mv && !hash_find(&originals->runs, run_shape, &run)) {
+        if (!mv_each_operand(&run, &originals->view_points, hold_operand, originals))
+            return false;
+        (void)hash_add(&originals->runs, run_shape, &run, NULL);
+    }
+    return hold_open_files(originals, thread, by_mv) || !by_mv;
 }
 
 /* --- putting back --- */
 
-/* NFS renames a deleted file that is in use. */
-static bool is_deleted(const struct original *file, const char *link)
-{
-    char now[PATH_MAX + sizeof DELETED] = "";
-    const ssize_t length = readlink(link, now, sizeof now - 1), mark = sizeof DELETED - 1;
-    return strcmp(now, file->path) != 0 &&
-           ((length > mark && strcmp(now + length - mark, DELETED) == 0) || strstr(now, "/.nfs"));
-}
-
-/* TO3. The permissions of a deleted directory are unknown, so its successor is private. Returns a
+/* TO3. The permissions of a directory that was not held are unknown, so its successor is private. Returns a
  * descriptor or -1, and cuts `path` into its components; *name is the last. */
 static int make_parents(char *path, const struct stat *file, char **name, uint32_t *directories)
 {
@@ -168,73 +271,148 @@ static int make_parents(char *path, const struct stat *file, char **name, uint32
     return dir;
 }
 
-/* If another file has taken the name, this one gets NAME.~N~, as mv --backup would give it. */
-static int create(int dir, const char *wanted)
+/* As far as this user may set them. `to` is a descriptor with O_PATH. */
+static void copy_attributes(const struct original *file, int to)
 {
-    char name[NAME_MAX + 1];
-    const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
-    int fd = openat(dir, wanted, flags, 0600);
-    for (unsigned number = 1; fd < 0 && errno == EEXIST && number < OTHER_NAMES; number++) {
-        snprintf(name, sizeof name, "%.240s.~%u~", wanted, number);
-        fd = openat(dir, name, flags, 0600);
-    }
-    return fd;
-}
-
-/* As far as this user may set them. */
-static void copy_attributes(int from, int to, const struct stat *st)
-{
+    char from[FD_PATH_MAX], path[FD_PATH_MAX];
     char *names = allocated(malloc(XATTR_LIST_MAX + XATTR_SIZE_MAX)),
          *value = names + XATTR_LIST_MAX;
-    const bool owned = fchown(to, st->st_uid, st->st_gid) == 0;
-    const ssize_t length = flistxattr(from, names, XATTR_LIST_MAX);
+    const struct stat *st = &file->st;
+    const bool owned = fchownat(to, "", st->st_uid, st->st_gid, AT_EMPTY_PATH) == 0;
+    const ssize_t length = listxattr(fd_path(file->fd, from), names, XATTR_LIST_MAX);
+    fd_path(to, path);
     for (ssize_t at = 0; at < length; at += (ssize_t)strlen(names + at) + 1) {
-        const ssize_t size = fgetxattr(from, names + at, value, XATTR_SIZE_MAX);
+        const ssize_t size = getxattr(from, names + at, value, XATTR_SIZE_MAX);
         if (size >= 0)
-            (void)fsetxattr(to, names + at, value, (size_t)size, 0);
+            (void)setxattr(path, names + at, value, (size_t)size, 0);
     }
-    (void)fchmod(to, st->st_mode & (owned ? 07777 : 0777));
-    (void)futimens(to, (const struct timespec[]){st->st_atim, st->st_mtim});
+    if (!S_ISLNK(st->st_mode))
+        (void)chmod(path, st->st_mode & (owned || S_ISDIR(st->st_mode) ? 07777 : 0777));
+    (void)utimensat(AT_FDCWD, path, (const struct timespec[]){st->st_atim, st->st_mtim}, 0);
     free(names);
 }
 
-/* 0 or an errno. */
-static int put_back(const struct original *file, const char *link, uint32_t *directories)
+/* These return false with errno; EEXIST: the name is taken. */
+
+static bool copy_file(const struct original *file, int dir, const char *name)
 {
-    char *path = allocated(strdup(file->path)), *name = NULL;
-    struct stat st;
+    char link[FD_PATH_MAX];
     ssize_t copied = -1;
-    const int from = open(link, O_RDONLY | O_CLOEXEC);
-    const int dir =
-        from >= 0 && fstat(from, &st) == 0 ? make_parents(path, &st, &name, directories) : -1;
-    const int to = dir >= 0 ? create(dir, name) : -1;
+    const int from = open(fd_path(file->fd, link), O_RDONLY | O_CLOEXEC);
+    const int to = from < 0 ? -1 : openat(dir, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     while (to >= 0 && (copied = sendfile(to, from, NULL, COPY_BYTES)) > 0)
         ;
-    if (copied == 0)
-        copy_attributes(from, to, &st);
-    const int failure = copied == 0 && fsync(to) == 0 ? 0 : errno;
-    const int opened[] = {from, dir, to};
-    for (size_t i = 0; i < sizeof opened / sizeof *opened; i++)
-        if (opened[i] >= 0)
-            close(opened[i]);
+    const bool good = copied == 0 && fsync(to) == 0;
+    const int failure = errno;
+    if (from >= 0)
+        close(from);
+    if (to >= 0)
+        close(to);
+    errno = failure;
+    return good;
+}
+
+static bool make_copy(const struct original *file, int dir, const char *name)
+{
+    char target[PATH_MAX] = "";
+    const mode_t type = file->st.st_mode & S_IFMT;
+    if (type == S_IFREG)
+        return copy_file(file, dir, name);
+    if (type == S_IFDIR)
+        return mkdirat(dir, name, 0700) == 0;
+    if (type == S_IFLNK)
+        return readlinkat(file->fd, "", target, sizeof target - 1) > 0 &&
+               symlinkat(target, dir, name) == 0;
+    return mknodat(dir, name, type | 0600, file->st.st_rdev) == 0;
+}
+
+static void finish(const struct original *file)
+{
+    const int made = open_without_links(AT_FDCWD, file->back);
+    if (made < 0)
+        return;
+    copy_attributes(file, made);
+    close(made);
+}
+
+/* An inode that still has a name, or has one again, gets another. */
+static bool make_link(const struct original *first, int dir, const char *name)
+{
+    char link[FD_PATH_MAX];
+    return first->back
+               ? linkat(AT_FDCWD, first->back, dir, name, 0) == 0
+               : linkat(AT_FDCWD, fd_path(first->fd, link), dir, name, AT_SYMLINK_FOLLOW) == 0;
+}
+
+/* Into the directory `above`, and sets `back`. If another file has taken the name, this one gets
+ * NAME.~N~, as mv --backup would give it. 0 or an errno. */
+static int put_back(struct txn_originals *originals, struct original *file, const char *above,
+                    struct txn_returned *out)
+{
+    const struct original *first =
+        hash_find(&originals->files, shape, &(struct identity){file->id.device, file->id.ino, 0});
+    const bool is_dir = S_ISDIR(file->st.st_mode);
+    char *path = path_below(above, strrchr(file->path, '/') + 1), *wanted = NULL;
+    char name[NAME_MAX + 1];
+    const int dir = make_parents(path, &file->st, &wanted, &out->directories);
+    int failure = dir < 0 ? errno : EEXIST;
+    bool linked = false;
+    if (!is_dir)
+        (void)fstat(file->fd, &file->st);
+    for (unsigned number = 0; dir >= 0 && failure == EEXIST && number < OTHER_NAMES; number++) {
+        if (number)
+            (void)snprintf(name, sizeof name, "%.240s.~%u~", wanted, number);
+        else
+            (void)snprintf(name, sizeof name, "%s", wanted);
+        linked = !is_dir && make_link(first, dir, name);
+        failure = linked || make_copy(file, dir, name) ? 0 : errno;
+        out->renamed += !failure && number && !file->is_new;
+    }
+    if (!failure)
+        file->back = path_below(above, name);
+    if (!failure && !linked && !is_dir)
+        finish(file);
+    if (dir >= 0)
+        close(dir);
     free(path);
     return failure;
 }
 
-void txn_originals_restore(const struct txn_originals *originals, struct txn_returned *out)
+/* After its directory, which may return under another name. */
+static void restore(struct txn_originals *originals, struct original *file,
+                    struct txn_returned *out)
 {
-    const struct original *files = originals->files.entries;
-    for (uint32_t i = 0; i < originals->files.count; i++) {
-        char link[32];
-        snprintf(link, sizeof link, "/proc/self/fd/%d", files[i].fd);
-        if (!is_deleted(&files[i], link))
-            continue;
-        const int failure = put_back(&files[i], link, &out->directories);
-        if (!out->failed && (failure || !out->restored)) {
-            snprintf(out->first, sizeof out->first, "%s", files[i].path);
-            out->failure = failure;
-        }
-        out->failed += failure != 0;
-        out->restored += failure == 0;
+    if (file->tried || !is_deleted(file))
+        return;
+    file->tried = true;
+    char *above = allocated(strndup(file->path, (size_t)(strrchr(file->path, '/') - file->path)));
+    struct original *parent = hash_find(&originals->files, shape, &file->parent);
+    if (parent && strcmp(parent->path, above) != 0)
+        parent = NULL; /* it has only got the same number */
+    if (parent)
+        restore(originals, parent, out);
+    const int failure =
+        put_back(originals, file, parent && parent->back ? parent->back : above, out);
+    if (!out->failed && (failure || !out->restored)) {
+        (void)snprintf(out->first, sizeof out->first, "%s", failure ? file->path : file->back);
+        out->failure = failure;
     }
+    out->failed += failure != 0;
+    out->restored += failure == 0;
+    free(above);
+}
+
+/* Directories come first, and get their attributes last. */
+void txn_originals_restore(struct txn_originals *originals, struct txn_returned *out)
+{
+    struct original *files = originals->files.entries;
+    const uint32_t count = originals->files.count;
+    for (uint32_t i = 0; i < count; i++)
+        if (S_ISDIR(files[i].st.st_mode))
+            restore(originals, &files[i], out);
+    for (uint32_t i = 0; i < count; i++)
+        restore(originals, &files[i], out);
+    for (uint32_t i = count; i-- > 0;)
+        if (S_ISDIR(files[i].st.st_mode) && files[i].back)
+            finish(&files[i]);
 }

@@ -9,6 +9,8 @@
  *   TO2  A file that was made during the attempt is held only for mv. Others take it as temporary.
  *   TO3  Putting a file back replaces nothing, follows no symbolic link, and has only the rights of
  *        the command's user.
+ *   TO4  Before mv creates anything in the transaction, all that its operands name outside is held,
+ *        of every type, with the trees below.
  */
 #ifndef PACTFS_CLI_TXN_ORIGINALS_H
 #define PACTFS_CLI_TXN_ORIGINALS_H
@@ -16,6 +18,7 @@
 #include <time.h>
 
 #include "core/base/hash_table.h"
+#include "core/base/text.h"
 #include "node/mount/mounting.h"
 
 /* Zero it to begin. */
@@ -24,24 +27,27 @@ struct txn_originals {
     dev_t views[MOUNTING_OTHERS + 1];
     uint32_t count;
     bool knows_views;
+    struct text view_points; /* in the command's namespace too: mv_operands.h */
     struct timespec began;
     struct hash_table files;
+    struct hash_table runs; /* of mv, for which TO4 is done */
 };
 
 /* What became of the originals, for the user. */
 struct txn_returned {
     uint32_t restored, failed;
-    uint32_t directories; /* that were made again, with nothing but the restored files */
+    uint32_t renamed;     /* older than the attempt, and back under another name */
+    uint32_t directories; /* that were not held, and were made again for restored files */
     char first[1024];     /* the path of the first that failed, or else that was restored */
     int failure;          /* its errno */
 };
 
 /* When an attempt begins. `point` must outlive it. */
 void txn_originals_add_view(struct txn_originals *originals, const char *point);
-/* TO1, for mounting_transaction.creating; `ctx` is the originals. It asks no view anything.
+/* TO1, TO4, for mounting_transaction.creating; `ctx` is the originals. It asks no view anything.
  * False: the thread is moving a file that cannot be held, and must not go on. */
 bool txn_originals_hold(void *ctx, uint32_t thread);
 /* After an attempt that has not committed: puts back those that were deleted, and adds to `out`. */
-void txn_originals_restore(const struct txn_originals *originals, struct txn_returned *out);
+void txn_originals_restore(struct txn_originals *originals, struct txn_returned *out);
 
 #endif

@@ -124,7 +124,8 @@ static bool answer_creation(int creations, const struct mounting_transaction *tr
     struct txn_creation creation;
     if (recv(creations, &creation, sizeof creation, 0) != sizeof creation)
         return false;
-    creation.may = transaction->creating(transaction->ctx, creation.thread);
+    creation.may =
+        !transaction->creating || transaction->creating(transaction->ctx, creation.thread);
     return send(creations, &creation, sizeof creation, MSG_NOSIGNAL) > 0;
 }
 

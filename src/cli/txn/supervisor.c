@@ -54,8 +54,8 @@ _Noreturn static void become(const struct txn_command *command, int input, const
         say("", command->cwd, " does not exist in the transaction: ", strerror(errno));
         _exit(126);
     }
-    if (command->function)
-        _exit(command->function->run(command->function->ctx) ? EXIT_DONE : EXIT_FAILED);
+    if (command->worker.function)
+        _exit(txn_worker_call(&command->worker) ? EXIT_DONE : EXIT_FAILED);
     execvp(command->words[0], command->words);
     int number = errno;
     say("", command->words[0], " cannot be run: ", strerror(number));

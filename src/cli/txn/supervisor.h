@@ -20,10 +20,10 @@
 #include "node/mount/mounting.h"
 
 struct txn_command {
-    char *const *words;                  /* ended by NULL */
-    const struct txn_function *function; /* runs in their place; or NULL */
-    const char *cwd;                     /* absolute */
-    sigset_t endings;                    /* the signals that terminate the transaction */
+    char *const *words;       /* ended by NULL */
+    struct txn_worker worker; /* its function, if any, runs in their place */
+    const char *cwd;          /* absolute */
+    sigset_t endings;         /* the signals that terminate the transaction */
     struct txn_covers covers;
     struct txn_input *input;
     struct txn_inherited inherited;

@@ -19,14 +19,21 @@ static struct call *making(fuse_req_t req, enum fs_code code, fuse_ino_t parent,
     return call;
 }
 
-void op_mknod(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t rdev)
+/* False: the request has been answered. */
+static bool may_create(fuse_req_t req)
 {
     const struct mount_options *options = &((struct mount *)fuse_req_userdata(req))->options;
-    if (S_ISREG(mode) && options->creating &&
-        !options->creating(options->creating_ctx, (uint32_t)fuse_req_ctx(req)->pid)) {
-        fuse_reply_err(req, EMFILE);
+    if (!options->creating ||
+        options->creating(options->creating_ctx, (uint32_t)fuse_req_ctx(req)->pid))
+        return true;
+    fuse_reply_err(req, EMFILE);
+    return false;
+}
+
+void op_mknod(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t rdev)
+{
+    if (!may_create(req))
         return;
-    }
     struct call *call = making(req, FS_MKNOD, parent, name);
     call->request.op.mode = mode;
     call->request.op.rdev = rdev;
@@ -120,6 +127,8 @@ void op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
 
 void op_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode)
 {
+    if (!may_create(req))
+        return;
     struct call *call = making(req, FS_MKDIR, parent, name);
     call->request.op.mode = S_IFDIR | mode;
     call_run(call, reply_entry);
@@ -127,6 +136,8 @@ void op_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode)
 
 void op_symlink(fuse_req_t req, const char *target, fuse_ino_t parent, const char *name)
 {
+    if (!may_create(req))
+        return;
     struct call *call = making(req, FS_SYMLINK, parent, name);
     call->request.op.value = bytes_from(target);
     call_run(call, reply_entry);
