@@ -373,7 +373,7 @@ See _docs/operate/contracts.md_.
 
 	See docs/operate/nodes.md and docs/advanced/moving-cells.md.
 
-	It asks before it leaves old versions of files behind. Without a terminal it then needs *--yes*.
+	It asks before it may leave old versions of files behind. Without a terminal it then needs *--yes*.
 
 	*--from* _NODE_
 		move this node's replica instead of the primary's

@@ -362,11 +362,12 @@ static int move_to_cell(struct moving *moving)
     if (dry_run(moving->arguments))
         return dry_run_report(
             moving->arguments, answer, "move '%s' to the cell '%s'%s", moving->name, moving->cell,
-            json_get_true(moving->offer, "versions") ? ", without old versions of files" : "");
+            json_get_true(moving->offer, "versions") ? "; old versions of files may not follow"
+                                                     : "");
     if (!answer && json_get_true(moving->offer, "versions") &&
         !confirmed(moving->arguments,
                    "the new cell gets the files and snapshots of '%s', but old versions of files "
-                   "stay behind",
+                   "only if all nodes of both cells run release 0.7 or later",
                    moving->name))
         return EXIT_FAILED;
     answer = answer ? answer : begin(moving);

@@ -18,6 +18,7 @@
 #include "cli/volume.h"
 #include "core/cell/assignment.h"
 #include "core/contract/traits.h"
+#include "core/wire/features.h"
 #include "io/json.h"
 #include "node/volume_health.h"
 
@@ -180,6 +181,23 @@ static int print_outcome(const struct watch *watch, const json_t *volume, bool c
     return code;
 }
 
+/* A state transfer from or to a node of the previous release omits them. */
+static bool may_lose_versions(const struct cell_home *home, const json_t *volume)
+{
+    struct contract contract;
+    struct store_error why;
+    if (!volume_contract(volume, &contract) || contract.versions == VERSIONS_NONE ||
+        contract_offers(&contract, FEATURE_MOVE, "", &why) != OK || json_object_get(volume, "move"))
+        return false;
+    json_auto_t *answer = cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
+    const json_t *nodes = json_object_get(answer, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (!wire_has((uint32_t)answer_number(json_array_get(nodes, i), "wire_version"),
+                      WIRE_FEATURE_COPIED_VERSIONS))
+            return true;
+    return !answer_ok(answer);
+}
+
 /* Sends `request`, which it consumes, and waits for the end of the move. */
 static int relocate(const struct arguments *arguments, const struct cell_home *home,
                     const json_t *volume, json_t *request)
@@ -190,10 +208,11 @@ static int relocate(const struct arguments *arguments, const struct cell_home *h
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), REQUEST_MS);
     const json_t *move = json_object_get(answer, "move");
     if (dry_run(arguments))
-        return dry_run_report(arguments, answer, "%s the replica on %s to %s%s",
-                              cancels ? "stop moving" : "move", answer_text(move, "from"),
-                              answer_text(move, "to"),
-                              cancels ? "" : "; old versions of files may not follow");
+        return dry_run_report(
+            arguments, answer, "%s the replica on %s to %s%s", cancels ? "stop moving" : "move",
+            answer_text(move, "from"), answer_text(move, "to"),
+            cancels || !may_lose_versions(home, volume) ? ""
+                                                        : "; old versions of files may not follow");
     if (!answer_ok(answer))
         return print_answer(answer);
     struct watch watch = {.home = home,
@@ -314,18 +333,14 @@ static int hand_over(const struct arguments *arguments, const struct cell_home *
     return EXIT_DONE;
 }
 
-/* State transfer copies the present and the snapshots, but no old versions. */
-static bool may_lose_versions(const struct arguments *arguments, const json_t *volume)
+static bool accepts_loss(const struct arguments *arguments, const struct cell_home *home,
+                         const json_t *volume)
 {
-    struct contract contract;
-    struct store_error why;
-    if (!volume_contract(volume, &contract) || contract.versions == VERSIONS_NONE ||
-        contract_offers(&contract, FEATURE_MOVE, "", &why) != OK || json_object_get(volume, "move"))
-        return true;
-    return confirmed(
-        arguments,
-        "the new replica of '%s' gets its files and snapshots, but may lack old versions of files",
-        answer_text(volume, "name"));
+    return !may_lose_versions(home, volume) ||
+           confirmed(arguments,
+                     "not all nodes are upgraded, so the new replica of '%s' gets its files and "
+                     "snapshots, but may lack old versions of files",
+                     answer_text(volume, "name"));
 }
 
 /* The new replica is a copy of the primary's, and the one that goes may be the last with them. */
@@ -382,7 +397,7 @@ static int move_to_node(const struct arguments *arguments, const struct cell_hom
     if (nodes && is_hand_over(volume, nodes))
         code = hand_over(arguments, home, volume, json_object_get(nodes, "to"));
     else if (nodes && keeps_snapshots(home, volume) &&
-             (dry_run(arguments) || may_lose_versions(arguments, volume)))
+             (dry_run(arguments) || accepts_loss(arguments, home, volume)))
         code = relocate(arguments, home, volume, json_incref(nodes));
     json_decref(nodes);
     return code;

@@ -122,7 +122,7 @@ class Moves(Mounting):
         for words, code, says in (('work', 2, 'missing'), ('work beta --cancel', 2, 'takes no node'), ('work --cancel', 1, 'is not moving'),
                                   ('work omega', 1, 'omega'), ('work beta --from omega', 1, 'omega'), ('nothing beta', 1, 'nothing'),
                                   ('work beta --from epsilon', 1, 'epsilon has no replica'), ('work alpha --from gamma', 1, 'already'),
-                                  ('work epsilon', 1, 'MiB free'), ('pinned delta', 1, 'old versions'), ('pinned delta --yes', 1, 'pinned to'),
+                                  ('work epsilon', 1, 'MiB free'), ('pinned delta', 1, 'pinned to'),
                                   ('voted delta --from gamma', 1, 'witness'), ('voted delta --from alpha', 1, 'by name')):
             with self.subTest(words):
                 self.pactfs('volume', 'move', *words.split(), code=code, says=says)

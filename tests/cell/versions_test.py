@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: MIT
 """A volume of three nodes as it was: read through mounts, while it goes on changing, and while its primary dies."""
 import errno
+import glob
 import json
 import os
 import shutil
@@ -123,6 +124,69 @@ class Versions(Mounting):
         self.refused('v', 'soon', 'nor a time', code=2)
         for mount in self.mounts:
             self.assertEqual(mount.end(), 0)
+
+    def pactfs(self, *words, code=0):
+        done = subprocess.run([PACTFS, *words, '--home', self.nodes[0].home], timeout=2 * cell.PATIENCE_S, stdout=subprocess.PIPE,
+                              stderr=subprocess.PIPE, stdin=subprocess.DEVNULL, check=False)
+        self.assertEqual(done.returncode, code, done.stderr.decode())
+        return done.stdout
+
+    def history(self, now):
+        """States and their times. One block has more versions than a message takes, and than a hash covers."""
+        states = [(tree(now), self.now(now)) for _ in self.changes(now)]
+        for text in b'a first text', b'the last text':
+            with open(os.path.join(now, 'calm'), 'wb') as file:
+                file.write(text)
+            states.append((tree(now), self.now(now)))
+        for i in range(300):
+            with open(os.path.join(now, 'busy'), 'r+b' if i else 'wb') as file:
+                file.write(b'%16d' % i * 1024)
+                file.flush()
+                os.fsync(file.fileno())
+            if i % 120 == 50:
+                states.append((tree(now), self.now(now)))
+        return states
+
+    def assert_states(self, states, name):
+        for i, (state, at) in enumerate(states):
+            self.assertEqual(tree(self.earlier('v', f'{name}{i}', at)), state)
+            self.assertEqual(self.mounts.pop().end(), 0)
+
+    def test_history_outlives_every_replica(self):
+        last = self.join('d')
+        self.wait_for('its version is known', lambda: len({row['wire_version'] for row in self.good(self.nodes[0], 'nodes')['nodes']}) == 1)
+        self.pactfs('volume', 'create', 'v', 'versions=close(1h)', 'replicas=2', '--on', 'a,b')
+        self.pactfs('volume', 'set', 'v', '--on', 'any')
+        self.wait_for('two members', lambda: len(self.members('v')) == 2)
+        self.move('v', self.nodes[0].number)
+        now = self.mount(self.nodes[0]).where
+        states = self.history(now)
+        questions = (('version', 'list', now + '/busy', '--json'), ('version', 'show', now + '/busy', '7'), ('trash', 'list', 'v', '--json'))
+        answers = [self.pactfs(*words) for words in questions]
+        for old, new in ('a', 'c'), ('b', 'd'):
+            self.pactfs('volume', 'move', 'v', new, '--from', old, '--yes')
+        self.move('v', last.number)  # a copy of a copy
+        self.assert_states(states, 'moved')
+        self.assertEqual([self.pactfs(*words) for words in questions], answers)
+        self.pactfs('restore', now + '/d', '--at', states[0][1])
+        self.assertEqual(tree(now)['d/large'], states[0][0]['d/large'])
+
+    def test_history_outlives_a_scrub(self):
+        self.volume('v', 'versions = write(1h)')
+        self.wait_for('three members', lambda: len(self.members('v')) == 3)
+        states = self.history(self.mount(self.nodes[0]).where)
+        damaged, texts = self.nodes[1], {b'the last text', b'in the middle', b'%16d' % 50 * 8}
+        for path in glob.glob(damaged.home + '/volumes/*/store/seg/*.seg'):
+            with open(path, 'r+b') as file:
+                data = file.read()
+                for text in [text for text in texts if text in data]:
+                    os.pwrite(file.fileno(), b'?', data.index(text))
+                    texts.remove(text)
+        self.assertFalse(texts)
+        found = json.loads(self.pactfs('scrub', 'v', '--json', code=4))
+        self.assertEqual((found['mended'], found['left']), (3, 0), found)
+        self.move('v', damaged.number)
+        self.assert_states(states, 'scrubbed')
 
     def test_from_when_it_is_chosen(self):
         self.volume('v')

@@ -107,7 +107,7 @@ static const struct verb verbs[] = {
                     FLAG("--cancel", NULL, "stop a move"), YES, DRY_RUN),
      .examples = "pactfs volume move work delta --from alpha\n"
                  "pactfs volume move work --to VOLUME-PF04G...",
-     .asks = "leaves old versions of files behind",
+     .asks = "may leave old versions of files behind",
      .on_volume = volume_migrate},
     {.name = "delete",
      .words = "VOLUME",

@@ -177,9 +177,9 @@ void explain_versions(struct speaker *s, const struct contract *c)
     if (c->versions_last)
         say(s, "The last %u versions of each existing file are kept, however old they are.",
             c->versions_last);
-    say(s, "The history reaches back as far as the answering replica has kept versions: not before "
-           "versions were turned on, and not before a repair that copied files or rebuilt a "
-           "damaged index. It is no backup: it is lost with the volume.");
+    say(s, "The history begins when versions were turned on. New and repaired replicas get it too; "
+           "a replica that rebuilds a damaged index loses it. It is no backup: it is lost with the "
+           "volume.");
 }
 
 static const char *short_time(uint64_t ms, char buf[DURATION_TEXT_MAX])

@@ -8,6 +8,7 @@
 #include "core/store/elsewhere.h"
 #include "core/store/recent.h"
 #include "core/store/ship.h"
+#include "core/store/versions.h"
 
 #define ABSENT_MOST 1024u /* objects deleted by one record */
 #define PART_FLAGS  (FRAME_MOVED | FRAME_STAMPED | FRAME_CONTINUES)
@@ -200,13 +201,23 @@ enum err store_adopt_absent(struct store *store, const struct object_key *keys, 
 
 enum err store_adopt_end(struct store *store, struct stamp at)
 {
-    struct append append = {.stamp = at, .flags = FRAME_REBASE, .claim = CLAIM_FREES};
+    return store_adopt_end_kept(store, at, 0);
+}
+
+enum err store_adopt_end_kept(struct store *store, struct stamp at, uint64_t kept_from)
+{
+    struct append append = {.stamp = at,
+                            .flags = FRAME_REBASE,
+                            .kept_from = kept_from_both(kept_from, store->expired.time + 1),
+                            .claim = CLAIM_FREES};
     enum err err = can_write(store);
     arena_reset(&store->arena);
     err = err ? err : log_append(store, &append);
     if (err)
         return err;
     store->last_stamp = at;
+    store_regain(store, append.kept_from);
+    INVARIANT(stamp_compare(store->kept_from, at) <= 0);
     recent_forget(store);
     checkpoint_kick(store);
     cleaner_kick(store);

@@ -22,6 +22,7 @@
  *       Before the commit an adopted record replaces it by nothing (abolish.c).
  *   A7  At every stamp from `kept_from` on, each object of the tree has the version that it had
  *       then: whoever gives up a version that was replaced at a stamp moves kept_from there.
+ *       Only the end of an adoption moves it back (replicate.h, T5).
  *   A8  While the index is made anew, the list of snapshots is known beforehand (recall.c). Then
  *       each of them has, of every object, the greatest version up to its stamp that was met so
  *       far, in whatever order that is. The cleaner keeps what this needs (move.c, V4).
@@ -121,7 +122,7 @@ static void supersede(struct store *store, const struct entry *entry, const stru
         store->snapshots.bytes += version_alone(old, next);
         return;
     }
-    store_lose(store, key->kind, next->stamp);
+    store_expire(store, key->kind, next->stamp);
     struct version before;
     bool has_before =
         store->old_versions > 0 && lookup_older(store, key, old->stamp, &before) == OK;
@@ -214,6 +215,14 @@ static bool place_later(struct place a, struct place b)
     return place_lsn(a) > place_lsn(b);
 }
 
+/* Adopted versions come oldest first, so nothing is newer than one that follows. A search from the
+ * top would pass all the replaced versions again for each of them. */
+static enum err lookup_newest(struct store *store, const struct entry *entry, struct version *out)
+{
+    bool in_order = entry->follows && !store->remade && !store->skips_damage;
+    return lookup(store, &entry->key, in_order ? entry->stamp : STAMP_MAX, out);
+}
+
 static struct version version_of(const struct entry *entry)
 {
     return (struct version){.stamp = entry->stamp,
@@ -269,7 +278,7 @@ static enum err apply_old_small(struct store *store, const struct entry *entry,
 static enum err apply_small(struct store *store, const struct entry *entry)
 {
     struct version old, next = version_of(entry);
-    enum err err = lookup(store, &entry->key, STAMP_MAX, &old);
+    enum err err = lookup_newest(store, entry, &old);
     if (err && err != ERR_NOENT)
         return err;
     int order = err ? 1 : stamp_compare(entry->stamp, old.stamp);
@@ -456,7 +465,7 @@ static enum err apply_old_block(struct store *store, const struct entry *entry,
 static enum err apply_block(struct store *store, const struct entry *entry)
 {
     struct version old;
-    enum err err = lookup(store, &entry->key, STAMP_MAX, &old);
+    enum err err = lookup_newest(store, entry, &old);
     if (err && err != ERR_NOENT)
         return err;
     if (err)

@@ -675,7 +675,7 @@ static bool sweep_object(struct store *store, const struct object_key *key, uint
             version = older;
             continue;
         }
-        store_lose(store, key->kind, next);
+        store_expire(store, key->kind, next);
         apply_forget(store, key, older.stamp);
         forgotten++;
     }

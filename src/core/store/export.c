@@ -6,7 +6,7 @@
  * the loop goes on (read.c, which verifies them and keeps their segments from being removed).
  *
  * Before the version that is asked for stand those that the volume's snapshots have of the object,
- * oldest first; of a block, what each changed.
+ * or with `versions` all older ones, oldest first; of a block, what each changed.
  *
  * Invariants
  *   XP1  No version that a snapshot has is left out, unless the caller asks for OVERFLOW_OMITS.
@@ -20,9 +20,11 @@
 #include "core/store/delta.h"
 #include "core/store/elsewhere.h"
 #include "core/store/store_private.h"
+#include "core/store/versions.h"
 
-#define ENTRY_COST    64u        /* of an encoded entry beyond value and checksums, at most */
-#define BARE_COST     256u       /* of a block without its bytes, mostly */
+#define ENTRY_COST    64u  /* of an encoded entry beyond value and checksums, at most */
+#define BARE_COST     256u /* of a block without its bytes, mostly */
+#define VERSION_COST  (BLOCK_PAGES * ENTRY_COST) /* bounds its entries, and the work for a record */
 #define PART_MOST     (3u << 20) /* bytes of one object in one record: it has to fit a message */
 #define PARTS_PENDING 16u        /* so many fit into what may wait for the log */
 
@@ -194,14 +196,19 @@ static uint64_t cost_of(const struct version *version, const struct version *bef
     return cost;
 }
 
-/* --- what snapshots have of it --- */
+/* --- its older versions --- */
 
-/* The next version behind `before` (ZERO: the first) that a snapshot has and the volume no more at
- * `newest`; NOENT: there is none. */
-static enum err next_past(struct store *store, const struct object_key *key, struct stamp before,
-                          struct stamp newest, struct version *version)
+/* The next version behind `before` (ZERO: the first) that is to be given, and that the volume has
+ * no more at `newest`; NOENT: there is none. */
+static enum err next_past(const struct exporting *e, const struct object_key *key,
+                          struct stamp before, struct stamp newest, struct version *version)
 {
+    struct store *store = e->store;
     const struct snapshots *all = &store->snapshots;
+    if (e->export->versions) {
+        enum err err = lookup_next(store, key, before, newest, version);
+        return !err && stamp_compare(version->stamp, newest) == 0 ? ERR_NOENT : err;
+    }
     for (uint32_t i = 0; i < all->count && stamp_compare(all->list[i].at, newest) < 0; i++) {
         if (stamp_compare(all->list[i].at, before) <= 0)
             continue;
@@ -226,18 +233,26 @@ static uint64_t part_bytes(const struct store *store)
     return most < PART_MOST ? most : PART_MOST;
 }
 
-/* What `newest` adds to the record with all that snapshots have before it. */
-static enum err measure_past(struct store *store, const struct object_key *key,
+static uint64_t cost_in_past(const struct exporting *e, const struct version *version,
+                             const struct version *before)
+{
+    return cost_of(version, before) + (e->export->versions ? VERSION_COST : 0);
+}
+
+/* What `newest` adds to the record with the versions before it; or more than one part takes. */
+static enum err measure_past(const struct exporting *e, const struct object_key *key,
                              const struct version *newest, uint64_t *cost)
 {
     struct version version, last = {.stamp = STAMP_ZERO};
     enum err err;
     *cost = 0;
-    while ((err = next_past(store, key, last.stamp, newest->stamp, &version)) == OK) {
-        *cost += cost_of(&version, *cost ? &last : NULL);
+    while ((err = next_past(e, key, last.stamp, newest->stamp, &version)) == OK) {
+        *cost += cost_in_past(e, &version, *cost ? &last : NULL);
+        if (*cost > part_bytes(e->store))
+            return OK;
         last = version;
     }
-    *cost += cost_of(newest, *cost ? &last : NULL);
+    *cost += cost_in_past(e, newest, *cost ? &last : NULL);
     return err == ERR_NOENT ? OK : err;
 }
 
@@ -261,12 +276,12 @@ static enum err add_history(struct exporting *e, const struct object_key *key, s
     uint32_t count = e->count;
     for (uint64_t bytes = 0; stamp_compare(past->last.stamp, newest) < 0;) {
         struct version version;
-        enum err err = next_past(e->store, key, past->last.stamp, newest, &version);
+        enum err err = next_past(e, key, past->last.stamp, newest, &version);
         if (err == ERR_NOENT)
             err = lookup(e->store, key, newest, &version);
         if (err)
             return err;
-        bytes += cost_of(&version, past->any ? &past->last : NULL);
+        bytes += cost_in_past(e, &version, past->any ? &past->last : NULL);
         if (e->count > count && bytes > part_bytes(e->store)) {
             INVARIANT(count == 0 && e->export->overflow == OVERFLOW_CONTINUES); /* XP2 */
             e->export->reached = e->entries[e->count - 1].stamp;
@@ -274,14 +289,17 @@ static enum err add_history(struct exporting *e, const struct object_key *key, s
         }
         add_state(e, key, &version, past);
     }
+    if (!past->any) /* none of them is present */
+        add_entry(e, key, newest, WRITE_DELETE);
     return OK;
 }
 
-/* The object as it is to be given; NOENT: it is not there. */
+/* The object as it is to be given; NOENT: it is not there. Where earlier states can be read, one
+ * that was deleted meanwhile still belongs to them. */
 static enum err version_of(struct store *store, const struct store_export *export,
                            const struct object_key *key, struct version *version)
 {
-    if (stamp_compare(export->gone_by, export->at) > 0 && !store->snapshots.count) {
+    if (stamp_compare(export->gone_by, export->at) > 0 && !store_keeps_old(store)) {
         enum err err = lookup(store, key, STAMP_MAX, version);
         if (err)
             return err;
@@ -339,8 +357,8 @@ static enum err add_objects(struct store *store, struct exporting *e)
         enum err err = version_of(store, export, key, &version);
         if (!err && export->pages)
             keep_pages(&version, export->pages);
-        else if (!err && snapshots_history(store, key, version.stamp))
-            err = measure_past(store, key, &version, &history);
+        else if (!err && history_hash(store, key, version.stamp, export->versions))
+            err = measure_past(e, key, &version, &history);
         if (err && err != ERR_NOENT)
             return err;
         if (err)
@@ -465,6 +483,7 @@ static void read_over(struct store_read *read)
 
 static struct exporting *begin(struct store *store, struct store_export *export)
 {
+    INVARIANT(!export->versions || export->overflow == OVERFLOW_CONTINUES);
     struct exporting *e = zalloc(sizeof *e);
     e->store = store;
     e->export = export;

@@ -256,6 +256,17 @@ enum err record_stamp(struct bytes head, struct stamp *stamp)
     return c.bad ? ERR_DECODE : OK;
 }
 
+uint64_t record_kept_from(struct bytes head)
+{
+    struct cursor c = cursor_over(head.data, head.len);
+    while (!c.bad && cursor_left(&c)) {
+        const uint64_t tag = get_varint(&c), number = get_field(&c, tag);
+        if (tag == (4 << 3 | FIXED64))
+            return number;
+    }
+    return 0;
+}
+
 bool record_first_key(struct bytes head, struct arena *arena, struct object_key *key)
 {
     struct cursor c = cursor_over(head.data, head.len);
@@ -311,6 +322,7 @@ size_t record_measure(const struct record_out *record, struct arena *arena, uint
     pactfs__record__init(message);
     message->time = record->stamp.time;
     message->node = record->stamp.node;
+    message->kept_from = record->kept_from;
     size_t len = pactfs__record__get_packed_size(message);
     message->n_entries = record->count;
     message->entries = ARENA_ARRAY(arena, Pactfs__Entry *, record->count);

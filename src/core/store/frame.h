@@ -115,6 +115,8 @@ enum err record_scan(const struct record_in *record, struct arena *arena,
 /* The stamp in an encoded Record; DECODE when it is none. Looks at the fields only, not into
  * them. */
 enum err record_stamp(struct bytes head, struct stamp *stamp);
+/* record_out.kept_from of a head that has been decoded before. */
+uint64_t record_kept_from(struct bytes head);
 
 /* The key of the first entry of an encoded Record. False: it has none, or is damaged. */
 bool record_first_key(struct bytes head, struct arena *arena, struct object_key *key);
@@ -125,7 +127,8 @@ struct record_out {
     const struct entry *entries;
     uint32_t count;
     struct stamp stamp;
-    bool own_stamps; /* write each entry's */
+    bool own_stamps;    /* write each entry's */
+    uint64_t kept_from; /* FRAME_REBASE: as in store_adopt_end_kept */
 };
 size_t record_measure(const struct record_out *record, struct arena *arena, uint32_t *weights,
                       void **packed);

@@ -232,7 +232,7 @@ static uint32_t head_length(struct store *store, struct append *append, void **p
         return (uint32_t)append->head.len;
     uint32_t *weights = ARENA_ARRAY(&store->arena, uint32_t, append->count + 1);
     struct record_out record = {append->entries, entries_logged(append), append->stamp,
-                                (append->flags & FRAME_OWN_STAMPS) != 0};
+                                (append->flags & FRAME_OWN_STAMPS) != 0, append->kept_from};
     size_t len = record_measure(&record, &store->arena, weights, packed);
     for (uint32_t i = 0; i < append->count; i++)
         append->entries[i].weight = weights[i];

@@ -87,7 +87,8 @@ struct append {
     struct entry *entries;
     uint32_t count;
     struct stamp stamp;
-    uint32_t flags; /* of the frame */
+    uint32_t flags;     /* of the frame */
+    uint64_t kept_from; /* as in record_out */
     enum log_claim claim;
     /* where the payload is: in one run, kept alive by owner (NULL: it is copied); or one write for
      * each entry; or payloads[i], which is copied */

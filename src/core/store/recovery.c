@@ -416,6 +416,8 @@ static enum err replay_record(struct replay *replay, struct segment *segment,
         note_adoption(replay);
     if (stamp_compare(store->last_stamp, STAMP_ZERO) == 0)
         store_lose(store, OBJECT_INODE, replay->stamp); /* as store_committed */
+    if (record->frame.flags & FRAME_REBASE)
+        store_regain(store, record_kept_from((struct bytes){in.head, in.frame.head_len}));
     if (replay->stamped)
         store->last_stamp = replay->stamp; /* every record says it: T4 */
     if (!(record->frame.flags & FRAME_MOVED)) {

@@ -11,6 +11,9 @@
  *   T3  The cleaner leaves every record that the log still had behind an open tail's start.
  *   T4  The note and store_last_stamp are as durable as records: after a crash they are those of
  *       the last record in the log.
+ *   T5  With `versions`, all old versions of an object are compared and exported with it. So a
+ *       store that has adopted every object that differs has each state that the other had at all
+ *       times of the comparison (store_kept_from), unless its own policy has dropped a version.
  */
 #ifndef PACTFS_STORE_REPLICATE_H
 #define PACTFS_STORE_REPLICATE_H
@@ -92,11 +95,12 @@ struct store_walk {
     struct object_key from;
     struct stamp at;
     uint32_t most;
-    bool past;  /* also those that only snapshots have: not present */
-    bool gone;  /* also those of which only the deletion is remembered: likewise */
+    bool past;     /* also those that only snapshots have: not present */
+    bool versions; /* with `past`: and those that have any old version (T5) */
+    bool gone;     /* also those of which only the deletion is remembered: likewise */
     bool brief; /* may also end after many deleted objects, with `more`, even before the first call.
                    Where it ends differs between replicas */
-    uint64_t history;       /* out, in each call: what snapshots have besides (snapshots.h) */
+    uint64_t history;       /* out, in each call: a hash of that past (versions.h) */
     bool more;              /* out: there may be others */
     struct object_key next; /* out, with more */
 };
@@ -111,7 +115,7 @@ enum err store_walk(struct store *store, struct store_walk *walk,
  * An index that was made again from the log may know an older stamp of a block whose last change
  * was a hole; then digests differ although nothing else does. */
 struct store_digest {
-    struct store_walk walk; /* in: from, at, most; out: more, next */
+    struct store_walk walk; /* in: from, at, most, versions; out: more, next */
     bool contents;          /* in: the hash is of what the objects hold (store_contents), and not
                                of what snapshots have besides */
     struct object_key to;   /* in: the last key that counts */
@@ -150,6 +154,7 @@ struct store_export {
     struct stamp gone_by; /* what was deleted behind `at`, up to this stamp, is not present */
     uint32_t most_bytes;
     bool bare;      /* of files only which pages hold data, and not the bytes (elsewhere.h) */
+    bool versions;  /* T5; only with OVERFLOW_CONTINUES */
     uint32_t pages; /* not 0: of blocks only these pages, and no older versions (store_fill) */
     /* NULL, or for each key the stamp of the receiver's version (ZERO: it has none): delta.h */
     const struct stamp *has;
@@ -189,6 +194,16 @@ enum err store_adopt_absent(struct store *store, const struct object_key *keys, 
 /* The store is what it was at `at` elsewhere: store_last_stamp is `at` from now on, also when it
  * was greater; the log behind earlier stamps is gone (store_tail_open). */
 enum err store_adopt_end(struct store *store, struct stamp at);
+/* That gives up all earlier states. This keeps those from the time `kept_from` on (T5); 0: none. */
+enum err store_adopt_end_kept(struct store *store, struct stamp at, uint64_t kept_from);
+bool store_keeps_versions(const struct store *store); /* by its policy */
+/* The `time` of a stamp from which on no old version is missing. 0: the policy keeps none. */
+uint64_t store_kept_from(const struct store *store);
+/* Of two such times, the one from which on both hold. */
+static inline uint64_t kept_from_both(uint64_t a, uint64_t b)
+{
+    return !a || !b ? 0 : a > b ? a : b;
+}
 
 /* A few bytes of this node's own, with the log: not seen by walks, digests, exports. */
 enum err store_set_note(struct store *store, struct bytes note);

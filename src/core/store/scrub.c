@@ -253,6 +253,19 @@ static bool lies_in_damage(const struct store *store, const struct version *vers
     return damage_refers(&store->damage, version);
 }
 
+/* Those that the policy keeps are repaired too. They may be many, so only damage is looked for. */
+static bool old_version_damaged(struct store *store, const struct object_key *key,
+                                struct stamp newest)
+{
+    struct version version = {.stamp = newest};
+    if (!store->damage.count || !store_keeps_versions(store) || !object_kind_is_tree(key->kind))
+        return false;
+    while (lookup_older(store, key, version.stamp, &version) == OK)
+        if (lies_in_damage(store, &version))
+            return true;
+    return false;
+}
+
 /* Does it hold for `newest`, or for a version that only snapshots have? */
 static bool any_version(struct store *store, const struct object_key *key,
                         const struct version *newest,
@@ -293,7 +306,8 @@ static void check_object(struct scrubbing *s, const struct object_key *key)
         report_index(s, what);
     }
     if (!err && s->scrub->damaged && object_kind_is_shared(key->kind) &&
-        (lost || (s->store->damage.count && any_version(s->store, key, &version, lies_in_damage))))
+        (lost || (s->store->damage.count && any_version(s->store, key, &version, lies_in_damage)) ||
+         old_version_damaged(s->store, key, version.stamp)))
         s->scrub->damaged(s->scrub, key);
     if (!err && key->kind == OBJECT_NOTE && key->sub && lies_in_damage(s->store, &version))
         rewrite_own(s->store, key, version.value); /* damage_found has rewritten the note */

@@ -6,13 +6,63 @@
 
 #include "core/store/store_private.h"
 
-#define FORGET_KEYS 256u /* are collected at once, because forgetting ends a walk */
+#define FORGET_KEYS  256u /* are collected at once, because forgetting ends a walk */
+#define HASHED_MOST  256u /* versions of one object: a leaf is hashed in one step of the loop */
+#define STRIDE_FIRST (UINT64_C(1) << 22) /* a millisecond of a stamp's time */
+#define STRIDE_BITS  4u
 
 void store_lose(struct store *store, uint8_t kind, struct stamp stamp)
 {
     if (object_kind_is_tree(kind) && stamp_compare(stamp, store->kept_from) > 0 &&
         !MUTANT(versions_lost_unnoticed))
         store->kept_from = stamp;
+}
+
+void store_expire(struct store *store, uint8_t kind, struct stamp next)
+{
+    store_lose(store, kind, next);
+    if (object_kind_is_tree(kind) && stamp_compare(next, store->expired) > 0)
+        store->expired = next;
+}
+
+/* A replay may have dropped versions that the store had when it wrote the record. */
+void store_regain(struct store *store, uint64_t kept_from)
+{
+    struct stamp from = {kept_from, UINT32_MAX};
+    if (stamp_compare(from, store->expired) < 0)
+        from = store->expired;
+    if (kept_from && stamp_compare(from, store->kept_from) < 0)
+        store->kept_from = from;
+}
+
+bool store_keeps_versions(const struct store *store)
+{
+    return store->policy.keep_ns != 0;
+}
+
+uint64_t store_kept_from(const struct store *store)
+{
+    return store_keeps_versions(store) ? store->kept_from.time : 0;
+}
+
+/* The snapshots count apart: an object differs if one needs it that is not listed here yet. It is
+ * adopted then, and no sweep drops that version before the list is complete. */
+uint64_t history_hash(struct store *store, const struct object_key *key, struct stamp newest,
+                      bool versions)
+{
+    struct version version;
+    uint64_t hash = 0;
+    uint32_t count = 0;
+    versions = versions && store->old_versions && object_kind_is_tree(key->kind);
+    for (struct stamp next = newest; versions && lookup_older(store, key, next, &version) == OK;
+         next = version.stamp) {
+        uint8_t name[INDEX_KEY];
+        if (++count > HASHED_MOST)
+            return store->env->ops->random(store->env) | 1;
+        index_key_encode(key, version.stamp, name);
+        hash += version_present(&version) ? checksum64(name, sizeof name, ~next.time) : 0;
+    }
+    return hash + snapshots_history(store, key, newest);
 }
 
 bool store_keeps(const struct store *store, uint8_t kind, struct stamp stamp, struct stamp next)
@@ -96,14 +146,13 @@ enum err store_forget_deleted(struct store *store, struct object_key from, struc
     return OK;
 }
 
-enum err lookup_newer(struct store *store, const struct object_key *key, struct stamp stamp,
-                      struct version *out)
+/* From any version newer than `stamp` to the oldest of them. */
+static enum err narrow(struct store *store, const struct object_key *key, struct stamp stamp,
+                       struct version *out)
 {
     struct version other;
     uint64_t low = stamp.time;
-    enum err err = lookup(store, key, STAMP_MAX, out);
-    if (err || stamp_compare(out->stamp, stamp) <= 0)
-        return err ? err : ERR_NOENT;
+    enum err err;
     while ((err = lookup_older(store, key, out->stamp, &other)) == OK &&
            stamp_compare(other.stamp, stamp) > 0) {
         *out = other;
@@ -117,4 +166,32 @@ enum err lookup_newer(struct store *store, const struct object_key *key, struct 
             low = middle;
     }
     return err == ERR_NOENT ? OK : err;
+}
+
+enum err lookup_newer(struct store *store, const struct object_key *key, struct stamp stamp,
+                      struct version *out)
+{
+    enum err err = lookup(store, key, STAMP_MAX, out);
+    if (err || stamp_compare(out->stamp, stamp) <= 0)
+        return err ? err : ERR_NOENT;
+    return narrow(store, key, stamp, out);
+}
+
+enum err lookup_next(struct store *store, const struct object_key *key, struct stamp stamp,
+                     struct stamp newest, struct version *out)
+{
+    INVARIANT(stamp_compare(stamp, newest) < 0);
+    uint64_t left = newest.time - stamp.time, stride = stamp.time ? STRIDE_FIRST : left;
+    for (;; stride = stride < left >> STRIDE_BITS ? stride << STRIDE_BITS : left) {
+        struct stamp at = stride < left ? (struct stamp){stamp.time + stride, UINT32_MAX} : newest;
+        enum err err = lookup(store, key, at, out);
+        if (err && err != ERR_NOENT)
+            return err;
+        if (!err && stamp_compare(out->stamp, stamp) > 0)
+            break;
+        if (stride >= left)
+            return ERR_NOENT;
+    }
+    enum err err = narrow(store, key, stamp, out);
+    return err ? err : lookup(store, key, out->stamp, out);
 }

@@ -15,6 +15,15 @@ bool store_keeps(const struct store *store, uint8_t kind, struct stamp stamp, st
 bool store_may_number(const struct store *store, uint8_t kind);
 /* A version that another replaced at `next` is given up: earlier times cannot be read. */
 void store_lose(struct store *store, uint8_t kind, struct stamp next);
+/* Likewise, because nothing keeps it. What a state transfer has brought does not undo that. */
+void store_expire(struct store *store, uint8_t kind, struct stamp next);
+/* After the record that ends an adoption: see store_adopt_end_kept. */
+void store_regain(struct store *store, uint64_t kept_from);
+/* A hash of the versions of the object before `newest`: of those that snapshots have, and with
+ * `versions` of all. 0: there are none. The work is bounded: a long history has a random hash, so
+ * it differs from every other. */
+uint64_t history_hash(struct store *store, const struct object_key *key, struct stamp newest,
+                      bool versions);
 /* For a state transfer: of the deleted objects in this range of keys, forgets each old version that
  * no listed snapshot has, even if a pin or the policy keeps it. A deletion between two versions
  * stays. store_snapshots_copied then waits for a checkpoint. */
@@ -27,5 +36,9 @@ enum err store_pages_written(struct store *store, const struct object_key *key, 
  * some lookups for each doubling of the number of versions between. */
 enum err lookup_newer(struct store *store, const struct object_key *key, struct stamp stamp,
                       struct version *out);
+/* The same with its value, for a pass over all versions up to `newest`, which is newer than
+ * `stamp`: the number of lookups does not depend on how many follow. */
+enum err lookup_next(struct store *store, const struct object_key *key, struct stamp stamp,
+                     struct stamp newest, struct version *out);
 
 #endif

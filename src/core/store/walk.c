@@ -13,6 +13,7 @@
  * its deletion is remembered then (move.c, V2), so that it has a stamp as well (snapshots.h, N2).
  */
 #include "core/store/store_private.h"
+#include "core/store/versions.h"
 
 /* A brief visit ends after so many objects that are not present. */
 #define PASSED_MOST(most) (UINT64_C(1024) + UINT64_C(8) * (most))
@@ -25,8 +26,9 @@ struct visit {
     uint32_t most;
     bool (*each)(void *ctx, const struct object_key *key, const struct version *version);
     void *ctx;
-    bool past; /* also what only snapshots have */
-    bool gone; /* also what has been deleted */
+    bool past;     /* also what only snapshots have */
+    bool versions; /* and any old version */
+    bool gone;     /* also what has been deleted */
     bool brief;
     /* out */
     uint64_t history;       /* of that, during a call of `each` */
@@ -48,8 +50,9 @@ static enum err visit_range(struct visit *visit, struct object_key from, struct 
         err = lookup(visit->store, &key, visit->at, &version);
         if (err && err != ERR_NOENT)
             return err;
-        visit->history =
-            !err && visit->past ? snapshots_history(visit->store, &key, version.stamp) : 0;
+        visit->history = !err && visit->past
+                             ? history_hash(visit->store, &key, version.stamp, visit->versions)
+                             : 0;
         bool there = !err && (version_present(&version) || visit->history || visit->gone);
         err = OK;
         visit->next = key;
@@ -98,6 +101,7 @@ enum err store_walk(struct store *store, struct store_walk *walk,
                           .each = tell_object,
                           .ctx = &telling,
                           .past = walk->past,
+                          .versions = walk->versions,
                           .gone = walk->gone,
                           .brief = walk->brief};
     telling.visit = &visit;
@@ -204,6 +208,7 @@ enum err store_digest(struct store *store, struct store_digest *digest)
                           .each = add_object,
                           .ctx = &adding,
                           .past = !digest->contents,
+                          .versions = walk->versions,
                           .brief = true};
     adding.visit = &visit;
     digest->hash = digest->bytes = digest->count = 0;

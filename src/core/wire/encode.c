@@ -108,6 +108,7 @@ static void pack_common(const struct wire_head *message, struct packing *p)
     head->pause_ns = message->pause_ns;
     head->pull = message->pull;
     head->lost_offset = message->lost_offset;
+    head->kept_from = message->kept_from;
     head->sample = message->sample;
     head->offers = message->offers;
     head->pulls_far = message->pulls_far;

@@ -37,6 +37,7 @@ enum wire_scope {
     X(BARRIERS, 7, PEER, "cannot flush its clients for another site")                \
     X(FLUSH_LIVES, 7, PEER, "does not say which request a flush answers")            \
     X(PROGRAMS, 7, PEER, "does not protect running programs")                        \
+    X(COPIED_VERSIONS, 7, PEER, "omits old versions from a state transfer")          \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

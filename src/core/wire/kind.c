@@ -95,22 +95,26 @@ LAYOUT(take_over, AS(take_over.view, view), AS(take_over.leases_ended, whole));
 LAYOUT(sync, CLIENT, AS(sync.stamp, stamp));
 LAYOUT(witness, SAME(body), AS(witness.last, stamp), AS(witness.committed, last),
        AS(witness.ancestry, position.ancestry));
-LAYOUT(snapshot, AS(snapshot.at, stamp), AS(snapshot.left_out, before));
+LAYOUT(snapshot, AS(snapshot.at, stamp), AS(snapshot.left_out, before),
+       AS(snapshot.kept_from, kept_from));
 LAYOUT(range, SAME(serial), AS(range.at, stamp), AS(range.from, from), AS(range.to, to),
-       AS(range.most, count), AS(range.names, names), AS(range.name_count, name_count));
+       AS(range.most, count), AS(range.names, names), AS(range.name_count, name_count),
+       AS(range.versions, whole));
 LAYOUT(leaves, AS(leaves.at, stamp), AS(leaves.last, last), AS(leaves.from, to),
        AS(leaves.next, from), AS(leaves.end, end), AS(leaves.items, leaves),
-       AS(leaves.count, leaf_count), AS(leaves.left_out, before));
+       AS(leaves.count, leaf_count), AS(leaves.left_out, before), AS(leaves.kept_from, kept_from));
 LAYOUT(names, SAME(serial), AS(names.at, stamp), AS(names.last, last), AS(names.from, from),
-       AS(names.to, to), AS(names.items, names), AS(names.count, name_count));
+       AS(names.to, to), AS(names.items, names), AS(names.count, name_count),
+       AS(names.kept_from, kept_from));
 LAYOUT(fetch, SAME(serial), AS(fetch.at, stamp), AS(fetch.bare, end), AS(fetch.names, names),
        AS(fetch.name_count, name_count), AS(fetch.overflow, overflow), AS(fetch.after, after),
-       AS(fetch.has_versions, has_versions), AS(fetch.pages, pages));
+       AS(fetch.has_versions, has_versions), AS(fetch.pages, pages), AS(fetch.versions, whole));
 LAYOUT(objects, SAME(serial), SAME(payload), AS(objects.at, stamp), AS(objects.last, last),
        AS(objects.left_out, before), AS(objects.taken, count), AS(objects.names, names),
        AS(objects.name_count, name_count), AS(objects.head, head), AS(objects.after, after),
        AS(objects.reached, reached), AS(objects.omitted.map, omitted.map),
-       AS(objects.omitted.bytes, omitted.bytes), AS(objects.omitted.hash, omitted.hash));
+       AS(objects.omitted.bytes, omitted.bytes), AS(objects.omitted.hash, omitted.hash),
+       AS(objects.kept_from, kept_from));
 LAYOUT(inquiry, AS(inquiry.txn, serial), AS(inquiry.sender, text), AS(inquiry.state, count));
 LAYOUT(probe, AS(probe.txn, serial), AS(probe.initiator, session), AS(probe.began, life));
 LAYOUT(numbered, AS(numbered.term, serial), AS(numbered.numbers, numbers));

@@ -388,10 +388,12 @@ struct message_witness {
 };
 
 /* --- repair. `at` names a snapshot, or is zero for the present; `last` is the sender's newest
- * record. --- */
+ * record. A question with `versions` is about the old versions too, and `kept_from` of the answer
+ * is the sender's store_kept_from. It is 0 in any other answer, and from release 0.6. --- */
 
 struct message_snapshot {
     struct stamp at;
+    uint64_t kept_from;
     struct stamp left_out; /* the donor lacks the volume's snapshots up to here */
 };
 
@@ -399,6 +401,7 @@ struct message_snapshot {
 struct message_range {
     struct stamp at;
     struct object_key from, to; /* a DIGEST has no end */
+    bool versions;
     uint32_t most; /* DIGEST of the present: one leaf of so many objects, hashed by contents */
     const struct message_name *names; /* KEYS: instead of a range, the hashes of these */
     uint32_t name_count;
@@ -406,6 +409,7 @@ struct message_range {
 
 struct message_leaves {
     struct stamp at, last;
+    uint64_t kept_from;
     struct stamp left_out;  /* of the present: as in a SNAPSHOT */
     struct object_key from; /* echoed */
     struct object_key next; /* where to go on */
@@ -416,6 +420,7 @@ struct message_leaves {
 
 struct message_names {
     struct stamp at, last;
+    uint64_t kept_from;
     struct object_key from, to;       /* as asked, or less */
     const struct message_name *items; /* in order */
     uint32_t count;
@@ -423,6 +428,7 @@ struct message_names {
 
 struct message_fetch {
     struct stamp at;
+    bool versions;
     bool bare;          /* without file data */
     bool has_versions;  /* the names have the stamps of the sender's own versions, or ZERO */
     uint32_t overflow;  /* as in store_export, */
@@ -434,6 +440,7 @@ struct message_fetch {
 
 struct message_objects {
     struct stamp at, last, left_out;
+    uint64_t kept_from;
     struct stamp after, reached; /* of a part of one object: see store_export */
     uint32_t taken;              /* the first so many of those asked for */
     const struct message_name *names;

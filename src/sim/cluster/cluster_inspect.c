@@ -3,7 +3,7 @@
  * cluster_inspect.c: what is looked at when all is at rest.
  *
  *   always     agents know nothing that is not so. A last change can be made; then every replica
- *              has the same objects, byte for byte, in snapshots too, and invariants of stores,
+ *              has the same objects, byte for byte, in earlier states too, and invariants of stores,
  *              replica managers and agents hold
  *              (With the options latency-ms and mean-latency-ms: operations took no longer.)
  *   structure  the tree of files is one; what has no name goes once no agent holds it
@@ -25,6 +25,7 @@
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_lazy.h"
 #include "sim/cluster/cluster_lock_files.h"
+#include "sim/cluster/cluster_past.h"
 #include "sim/cluster/cluster_savers.h"
 #include "sim/cluster/cluster_watchers.h"
 
@@ -445,7 +446,7 @@ void cluster_inspect(struct system *system)
     observers_stop(cluster->observers);
     if (!last_change(cluster) || ((inspect & INSPECT_STRUCTURE) && !let_go(cluster)) ||
         (cluster->ever_rotted && !cluster_heal(cluster)) || !cluster_chunks_inspect(cluster) ||
-        !compare_at_rest(cluster, &digest))
+        !compare_at_rest(cluster, &digest) || !past_inspect(cluster))
         return;
     timelines_inspect(cluster);
     if ((inspect & INSPECT_SCRUB) && !scrub_all(cluster, &digest))

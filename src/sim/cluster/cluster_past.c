@@ -2,8 +2,8 @@
  *
  * cluster_past.c: machines that read the volume as it was a moment ago, twice, with some seconds
  * between: whatever others have changed meanwhile, and whoever is the primary then, it has to be
- * the same. A replica that was repaired may not have it any more, and says so. When the faults have
- * ended, objects are falsified on purpose (cluster_inspect.c): then nothing is judged any more.
+ * the same. A replica that was damaged may not have it any more, and says so. In the end every other
+ * replica has those states, however often it was copied. After that, objects are falsified on purpose (cluster_inspect.c): then nothing is judged any more.
  *
  * With the option snapshots they also take snapshots, read them again and again, and delete them. A
  * snapshot has to be there, and the same, for as long as it is listed.
@@ -16,15 +16,18 @@
 #include "core/base/mark.h"
 #include "core/client/moment.h"
 #include "core/fs/snapshots.h"
+#include "sim/acts/look.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_past.h"
 
-#define MS      UINT64_C(1000000)
-#define READERS 3u
-#define FILES   12u   /* of the root directory, whose ends are read */
-#define END     2048u /* bytes */
-#define AGO_MS  2000u /* at most */
-#define NAMED   8u    /* snapshots at once */
+#define MS           UINT64_C(1000000)
+#define READERS      3u
+#define FILES        12u   /* of the root directory, whose ends are read */
+#define END          2048u /* bytes */
+#define SAMPLE_EVERY 3u
+#define AGO_MS       2000u /* at most */
+#define SAMPLES      8u    /* states that are compared in the end */
+#define NAMED        8u    /* snapshots at once */
 
 struct named {
     char name[16];
@@ -51,6 +54,7 @@ struct reader {
 struct cluster_past {
     uint64_t least_ns;
     uint64_t looks, gone;
+    uint64_t samples[SAMPLES]; /* times of some that were read twice, or 0 */
     uint32_t named_most;
     uint64_t taken, named_looks, serial;
     struct named named[NAMED];
@@ -168,6 +172,8 @@ static void pass_over(struct reader *reader)
         later(reader, again);
         return;
     }
+    if (cluster->past->looks / SAMPLE_EVERY < SAMPLES && !cluster_run(cluster)->healed)
+        cluster->past->samples[cluster->past->looks / SAMPLE_EVERY] = reader->moment.time;
     cluster->past->looks++;
     if (reader->hash != reader->first && !cluster_run(cluster)->healed)
         run_broken(cluster_run(cluster), "error", "an earlier state is not what it was");
@@ -337,6 +343,37 @@ void past_begin_all(struct cluster *cluster)
         cluster->past->readers[i].cluster = cluster;
         later(&cluster->past->readers[i], due);
     }
+}
+
+static bool compare_state(struct cluster *cluster, struct stamp at)
+{
+    struct run *run = cluster_run(cluster);
+    uint64_t first = 0;
+    for (uint32_t i = 0; i < cluster->node_count; i++) {
+        uint64_t digest;
+        if (cluster->nodes[i].witness)
+            continue;
+        enum err err = look_at_snapshot(run, cluster->nodes[i].base.store, at, &digest);
+        if (err == ERR_SNAPSHOT_GONE && cluster->ever_rotted)
+            continue;
+        if (err || (first && digest != first)) {
+            run_broken(run, "convergence", "node %u: the state of %llu: %s", i,
+                       (unsigned long long)at.time,
+                       err ? err_name(err) : "it is not what others have");
+            return false;
+        }
+        first = digest;
+    }
+    return true;
+}
+
+bool past_inspect(struct cluster *cluster)
+{
+    const struct cluster_past *past = cluster->past;
+    for (uint32_t i = 0; past && i < SAMPLES && past->samples[i]; i++)
+        if (!compare_state(cluster, (struct stamp){past->samples[i], UINT32_MAX}))
+            return false;
+    return true;
 }
 
 void past_end_all(struct cluster *cluster)

@@ -16,6 +16,9 @@
  *       yet. That snapshot would then have the object on this replica alone.
  *   P6  On a full disk the comparison goes on to the end, because its deletions may make the room
  *       that the copies need. What it finds to copy meanwhile is left to another pass.
+ *   P7  If both sides keep old versions, a replica ends with the earlier states that its donor had
+ *       during the whole transfer (store/replicate.h, T5), and claims no others. Each answer says
+ *       how far back it is complete, so the donor holds nothing beyond its retention.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -108,6 +111,8 @@ void copy_snapshot(struct repair *r, uint32_t from, const struct message *m)
         copy->leaf_from = (struct object_key){0};
     copy->objects = copy->bytes = 0;
     copy->left_out = copy->lacked = m->snapshot.left_out;
+    copy->versions = m->snapshot.kept_from && !r->hoards && store_keeps_versions(r->store);
+    copy->kept_from = copy->versions ? m->snapshot.kept_from : 0;
     copy->began = now_ns(r);
     tell(r->group, "state transfer: comparing this replica with a snapshot of node %u", from);
     pump(r);
@@ -121,10 +126,11 @@ static void want(struct copy *copy, struct object_key key, struct stamp has)
     copy->wanted[copy->wanted_count++] = (struct message_name){.key = key, .stamp = has};
 }
 
-/* P5. Right before each look at the range, as the list of snapshots changes during the transfer. */
+/* P5. Right before each look at the range, as the list of snapshots changes during the transfer.
+ * With P7 every deleted object that has old contents is compared. */
 static void forget_deleted(struct repair *r, struct object_key from, struct object_key to)
 {
-    if (!r->hoards && store_forget_deleted(r->store, from, to) != OK)
+    if (!r->hoards && !r->copy.versions && store_forget_deleted(r->store, from, to) != OK)
         r->copy.retry = true;
 }
 
@@ -173,8 +179,12 @@ static bool merge_own(void *ctx, const struct object_key *key, const struct obje
 /* The names of a part of a leaf have come: this side's are walked beside them. */
 static void merge_names(struct repair *r, const struct message *m)
 {
-    struct store_walk walk = {
-        .from = m->names.from, .at = STAMP_MAX, .most = UINT32_MAX, .past = true, .more = true};
+    struct store_walk walk = {.from = m->names.from,
+                              .at = STAMP_MAX,
+                              .most = UINT32_MAX,
+                              .past = true,
+                              .versions = r->copy.versions,
+                              .more = true};
     struct merge merge = {.repair = r,
                           .walk = &walk,
                           .names = m->names.items,
@@ -205,6 +215,7 @@ void copy_names(struct repair *r, uint32_t from, const struct message *m)
         !copy->names_asked || !object_key_equal(&m->names.from, &copy->names_from))
         return;
     copy->names_asked = false;
+    copy->kept_from = kept_from_both(copy->kept_from, m->names.kept_from);
     merge_names(r, m);
     if (object_key_compare(&m->names.to, &copy->names_to) < 0) {
         copy->names_from = key_after(m->names.to);
@@ -222,6 +233,7 @@ void copy_leaves(struct repair *r, uint32_t from, const struct message *m)
         return;
     copy->leaves_asked = false;
     copy->leaves_done = m->leaves.end;
+    copy->kept_from = kept_from_both(copy->kept_from, m->leaves.kept_from);
     copy->leaf_next = copy->leaf_count = 0;
     for (uint32_t i = 0; i < m->leaves.count; i++) {
         copy->leaves = grow(copy->leaves, copy->leaf_count, &copy->leaf_room, sizeof *copy->leaves);
@@ -245,6 +257,7 @@ static void ask_leaves(struct repair *r)
     struct message m = message_new(r->group, MESSAGE_DIGEST);
     m.range.at = r->copy.at;
     m.range.from = r->copy.leaf_from;
+    m.range.versions = r->copy.versions;
     r->copy.leaves_asked = true;
     r->copy.asked = now_ns(r);
     ask_donor(r, &m);
@@ -256,6 +269,7 @@ static void ask_names(struct repair *r)
     m.range.at = r->copy.at;
     m.range.from = r->copy.names_from;
     m.range.to = r->copy.names_to;
+    m.range.versions = r->copy.versions;
     r->copy.names_asked = true;
     r->copy.asked = now_ns(r);
     ask_donor(r, &m);
@@ -269,6 +283,7 @@ static void ask_fetch(struct repair *r, struct fetch_slot *fetch)
     m.fetch.names = fetch->names;
     m.fetch.name_count = fetch->count;
     m.fetch.bare = fetch->bare;
+    m.fetch.versions = r->copy.versions;
     m.fetch.has_versions = true;
     m.fetch.overflow = OVERFLOW_CONTINUES;
     m.fetch.after = fetch->after;
@@ -297,9 +312,11 @@ static void fill_fetch(struct repair *r, struct fetch_slot *fetch)
 /* Is this leaf the same here? */
 static bool leaf_same(struct repair *r, const struct message_leaf *leaf)
 {
-    struct store_digest digest = {
-        .walk = {.from = r->copy.leaf_begin, .at = STAMP_MAX, .most = UINT32_MAX},
-        .to = leaf->last};
+    struct store_digest digest = {.walk = {.from = r->copy.leaf_begin,
+                                           .at = STAMP_MAX,
+                                           .most = UINT32_MAX,
+                                           .versions = r->copy.versions},
+                                  .to = leaf->last};
     if (MUTANT(copy_trusts_counts))
         return store_digest(r->store, &digest) == OK && digest.count == leaf->count;
     return store_digest(r->store, &digest) == OK && digest.count == leaf->count &&
@@ -368,8 +385,9 @@ static void end(struct repair *r)
         return;
     }
     if (!store_snapshots_copied(r->store, copy->left_out, copy->lacked))
-        return; /* the tick comes back */
-    enum err err = store_adopt_end(r->store, copy->at);
+        return;                                    /* the tick comes back */
+    INVARIANT(copy->versions || !copy->kept_from); /* P7 */
+    enum err err = store_adopt_end_kept(r->store, copy->at, copy->kept_from);
     if (err != OK) {
         if (err == ERR_FAILED || err == ERR_IO)
             r->group->ops->broke(r->group, err);
@@ -543,6 +561,7 @@ void copy_objects(struct repair *r, uint32_t from, const struct message *m)
             fetch = &copy->fetches[i];
     if (!fetch || fetch->completing.repair || !is_answer(fetch, m))
         return; /* it is asked again */
+    copy->kept_from = kept_from_both(copy->kept_from, m->objects.kept_from);
     if (m->objects.omitted.bytes)
         complete(r, fetch, m);
     else

@@ -82,6 +82,8 @@ struct copy {
     uint64_t serial, objects, bytes, began;
     struct stamp left_out; /* of snapshots up to this one something did not come, */
     struct stamp lacked;   /* and up to this one the donor does not have all */
+    bool versions;         /* old versions are compared and copied, */
+    uint64_t kept_from;    /* and all answers so far had those from this time on; or 0 */
     uint64_t declined;     /* when a donor last had nothing to give */
     struct store_sync sync;
     uint64_t unsynced; /* bytes that came since the last sync began */
@@ -104,6 +106,7 @@ struct mending {
     struct object_key *keys;
     uint32_t count, batch;         /* batch: objects asked for at once */
     bool adopted;                  /* some came */
+    uint64_t kept_from;            /* of this store and of all that came, as in struct copy */
     uint64_t serial, asked, since; /* asked: or when data last moved for that */
     struct transfer transfer;
     struct stamp after;  /* the first key is repaired up to this version, or ZERO, */

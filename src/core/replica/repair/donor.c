@@ -46,7 +46,8 @@ struct giving {
     uint64_t serial;
     bool begun;         /* it is this one's turn */
     bool bare;          /* the bytes of files are not wanted */
-    uint32_t pages;     /* as in store_export */
+    bool versions;      /* as in store_export, */
+    uint32_t pages;     /* likewise */
     bool takes_lost;    /* the node can store lost pages, and has not been offered them yet */
     struct stamp asked; /* the stamp that was asked for; ZERO: as it is now */
     enum export_overflow overflow;
@@ -94,6 +95,7 @@ bool repair_offer(struct repair *r, uint32_t node)
     donor->used = now_ns(r);
     struct message m = message_new(r->group, MESSAGE_SNAPSHOT);
     m.snapshot.at = donor->pin.at;
+    m.snapshot.kept_from = store_kept_from(r->store);
     m.snapshot.left_out = store_snapshots_lack(r->store);
     send_message(r->group, node, &m);
     return true;
@@ -197,6 +199,12 @@ static bool is_under_way(struct repair *r, uint32_t node, uint64_t serial)
 
 /* --- comparing --- */
 
+/* For an answer that has been made by now (copy.c, P7). */
+static uint64_t kept_from(const struct repair *r, bool versions)
+{
+    return versions ? store_kept_from(r->store) : 0;
+}
+
 /* The donor for a question about the snapshot at `stamp`; NULL: there is none such. */
 static struct donor *donor_for(struct repair *r, uint32_t from, struct stamp stamp)
 {
@@ -255,8 +263,11 @@ void donor_digest(struct repair *r, uint32_t from, const struct message *m)
     while (answer.leaves.count < LEAVES && !answer.leaves.end &&
            donor->seen_bytes - before < LEAVES_BYTES &&
            (answer.leaves.count == 0 || now_ns(r) - r->pace.began < PACE_PIECE_NS)) {
-        struct store_digest digest = {
-            .walk = {.from = next, .at = m->range.at, .most = LEAF_OBJECTS}, .to = last_key};
+        struct store_digest digest = {.walk = {.from = next,
+                                               .at = m->range.at,
+                                               .most = LEAF_OBJECTS,
+                                               .versions = m->range.versions},
+                                      .to = last_key};
         if (store_digest(r->store, &digest) != OK)
             return;
         answer.leaves.end = !digest.walk.more;
@@ -267,6 +278,7 @@ void donor_digest(struct repair *r, uint32_t from, const struct message *m)
         next = digest.walk.next;
         donor->seen_bytes += digest.bytes;
     }
+    answer.leaves.kept_from = kept_from(r, m->range.versions);
     answer.leaves.items = leaves;
     answer.leaves.next = answer.leaves.end ? last_key : next;
     send_message(r->group, from, &answer);
@@ -302,7 +314,8 @@ void donor_keys(struct repair *r, uint32_t from, const struct message *m)
     struct store_walk walk = {.from = m->range.from,
                               .at = now ? STAMP_MAX : m->range.at,
                               .most = WIRE_ENTRIES_MAX,
-                              .past = !now};
+                              .past = !now,
+                              .versions = m->range.versions};
     struct naming naming = {.walk = &walk, .to = m->range.to};
     struct message answer = message_new(r->group, MESSAGE_NAMES);
     naming.names = calloc(WIRE_ENTRIES_MAX, sizeof *naming.names);
@@ -311,6 +324,7 @@ void donor_keys(struct repair *r, uint32_t from, const struct message *m)
     if (store_walk(r->store, &walk, name_one, &naming) == OK) {
         answer.names.at = m->range.at;
         answer.names.last = store_last_stamp(r->store);
+        answer.names.kept_from = kept_from(r, walk.past && walk.versions);
         answer.names.from = m->range.from;
         answer.names.to =
             naming.count == WIRE_ENTRIES_MAX ? naming.names[naming.count - 1].key : m->range.to;
@@ -404,6 +418,7 @@ static void answer_fetch(struct store_export *export)
         m.objects.after = export->after;
         m.objects.reached = export->reached;
         m.objects.left_out = export->left_out;
+        m.objects.kept_from = kept_from(r, export->versions);
         m.objects.omitted = export->omitted;
         uint64_t bytes = export->head.len + export->payload.len;
         if (!snapshot || !donor)
@@ -467,6 +482,7 @@ static void give(struct giving *giving)
                                            .gone_by = replays ? r->group->committed : STAMP_ZERO,
                                            .most_bytes = EXPORT_BYTES,
                                            .bare = giving->bare,
+                                           .versions = giving->versions,
                                            .pages = giving->pages,
                                            .has = giving->has,
                                            .overflow = giving->overflow,
@@ -525,6 +541,8 @@ void donor_fetch(struct repair *r, uint32_t from, const struct message *m)
     giving->asked = m->fetch.at;
     giving->overflow =
         m->fetch.overflow == OVERFLOW_CONTINUES ? OVERFLOW_CONTINUES : OVERFLOW_OMITS;
+    giving->versions =
+        m->fetch.versions && giving->overflow == OVERFLOW_CONTINUES && !giving->pages;
     giving->after = m->fetch.after;
     giving->keys = calloc(m->fetch.name_count, sizeof *giving->keys);
     giving->names = calloc(m->fetch.name_count, sizeof *giving->names);

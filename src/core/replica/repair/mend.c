@@ -14,7 +14,9 @@
  * Objects that are whole but not what the others have are fetched in the same way: doubt.c says
  * from whom, and what may be taken.
  *
- * An object's versions in snapshots may be more than one record takes. A damaged one is then
+ * A damaged object comes with its old versions, so the store keeps its earlier states (copy.c, P7).
+ *
+ * An object's older versions may be more than one record takes. A damaged one is then
  * patched part by part (store/patch.c). One that differs gets its newest version at once, and the
  * others by a state transfer.
  */
@@ -27,10 +29,19 @@
 #define LEAVE_AGAIN 4u  /* times the failover */
 #define FROM_TRIES  30u /* of one node: then there is another vote */
 
+/* What the store says itself holds too, and is earlier if no old version was replaced. */
+static uint64_t kept_from(const struct repair *r)
+{
+    uint64_t own = store_kept_from(r->store), given = r->mending.kept_from;
+    if (r->mending.from)
+        return 0; /* the past of an object that differed is not known */
+    return given && given < own ? given : own;
+}
+
 static void mended(struct repair *r, enum err err)
 {
     if (r->mending.adopted && r->group->whole && !r->copy.active) {
-        enum err ended = store_adopt_end(r->store, store_last_stamp(r->store));
+        enum err ended = store_adopt_end_kept(r->store, store_last_stamp(r->store), kept_from(r));
         err = err ? err : ended;
         r->ops->adopted(r->group);
     }
@@ -105,6 +116,7 @@ static void ask(struct repair *r)
         names[i].key = mending->keys[i];
     m.fetch.names = names;
     m.fetch.overflow = mending->from ? OVERFLOW_OMITS : OVERFLOW_CONTINUES;
+    m.fetch.versions = !mending->from && store_keeps_versions(r->store);
     m.fetch.after = mending->after;
     send_message(r->group, donor, &m);
     mending->transfer = transfer_begin(r->group->net, donor);
@@ -197,6 +209,7 @@ static enum err take(struct repair *r, const struct message *m)
     if (err != OK)
         return err;
     r->mending.adopted = true;
+    r->mending.kept_from = kept_from_both(r->mending.kept_from, m->objects.kept_from);
     if (m->objects.left_out.time)
         r->lacks_snapshots |= store_snapshots_seek(r->store, STAMP_ZERO);
     for (uint32_t i = 0; r->mending.from && i < m->objects.taken; i++)
@@ -284,6 +297,7 @@ void mend_begin(struct repair *r, const struct mend_job *job)
     mending->count = job->count;
     mending->batch = MEND_BATCH;
     mending->tries = 0;
+    mending->kept_from = store_kept_from(r->store);
     mending->after = STAMP_ZERO;
     mending->since = now_ns(r);
     mending->done = job->done;
