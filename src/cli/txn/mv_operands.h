@@ -27,7 +27,7 @@ bool mv_run_of(uint32_t thread, struct mv_run *out);
 bool path_in_views(const struct text *views, const char *path);
 
 /* Calls `each` with the canonical path of every word that leads out of the views, until that
- * returns false. A symbolic link at the end is not followed. False also if the words are unknown. */
+ * returns false. A symbolic link at the end is not followed. Also false if /proc has no words. */
 bool mv_each_operand(const struct mv_run *run, const struct text *views,
                      bool (*each)(void *ctx, char path[PATH_MAX]), void *ctx);
 

@@ -251,8 +251,8 @@ bool txn_originals_hold(void *ctx, uint32_t thread)
 
 /* --- putting back --- */
 
-/* TO3. The permissions of a directory that was not held are unknown, so its successor is private. Returns a
- * descriptor or -1, and cuts `path` into its components; *name is the last. */
+/* TO3. The permissions of a directory that was not held are unknown, so its successor is private.
+ * Returns a descriptor or -1, and cuts `path` into its components; *name is the last. */
 static int make_parents(char *path, const struct stat *file, char **name, uint32_t *directories)
 {
     int dir = open("/", O_PATH | O_CLOEXEC);

@@ -3,8 +3,8 @@
  * cluster_inspect.c: what is looked at when all is at rest.
  *
  *   always     agents know nothing that is not so. A last change can be made; then every replica
- *              has the same objects, byte for byte, in earlier states too, and invariants of stores,
- *              replica managers and agents hold
+ *              has the same objects, byte for byte, in earlier states too, and invariants of
+ *              stores, replica managers and agents hold
  *              (With the options latency-ms and mean-latency-ms: operations took no longer.)
  *   structure  the tree of files is one; what has no name goes once no agent holds it
  *   scrub      every checksum is right, also after bits have flipped: then the replicas have mended

@@ -2,8 +2,9 @@
  *
  * cluster_past.c: machines that read the volume as it was a moment ago, twice, with some seconds
  * between: whatever others have changed meanwhile, and whoever is the primary then, it has to be
- * the same. A replica that was damaged may not have it any more, and says so. In the end every other
- * replica has those states, however often it was copied. After that, objects are falsified on purpose (cluster_inspect.c): then nothing is judged any more.
+ * the same. A replica that was damaged may not have it any more, and says so. In the end every
+ * other replica has those states, however often it was copied. After that, objects are falsified on
+ * purpose (cluster_inspect.c): then nothing is judged any more.
  *
  * With the option snapshots they also take snapshots, read them again and again, and delete them. A
  * snapshot has to be there, and the same, for as long as it is listed.

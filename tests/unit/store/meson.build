@@ -12,6 +12,9 @@ test('versions',
   suite: ['unit', 'computing'], timeout: 120)
 versions_instrumented = executable('versions_instrumented', 'versions_test.c', 'world.c', build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
+test('copied history',
+  executable('history_test', 'history_test.c', 'pair.c', 'repair.c', 'world.c', dependencies: [sim_dep, cmocka]),
+  suite: ['unit', 'computing'], timeout: 120)
 test('snapshots',
   executable('snapshots_test', 'snapshots_test.c', 'pair.c', 'repair.c', 'world.c', dependencies: [sim_dep, cmocka]),
   suite: ['unit', 'computing'], timeout: 120)

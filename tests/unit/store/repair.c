@@ -39,7 +39,11 @@ static bool list_one(void *ctx, const struct object_key *key, const struct objec
 static void list(struct store *store, struct stamp at, const struct store_digest *leaf,
                  struct listing *out)
 {
-    struct store_walk walk = {.from = leaf->walk.from, .at = at, .most = LEAF_MOST, .past = true};
+    struct store_walk walk = {.from = leaf->walk.from,
+                              .at = at,
+                              .most = LEAF_MOST,
+                              .past = true,
+                              .versions = store_keeps_versions(store)};
     out->walk = &walk;
     out->count = 0;
     out->last = leaf->last;
@@ -118,6 +122,7 @@ static bool fetch(struct pair *p, struct stamp at, const struct object_key *keys
                                         .count = count,
                                         .at = at,
                                         .has = has,
+                                        .versions = store_keeps_versions(p->to.store),
                                         .most_bytes = (uint32_t)(world_random(&p->from) % 150000),
                                         .overflow = OVERFLOW_CONTINUES,
                                         .after = after,
@@ -180,7 +185,10 @@ static bool mend_leaf(struct pair *p, const struct store_digest *leaf)
 /* The leaf of `to` with the same bounds. */
 static bool same_leaf(struct pair *p, const struct store_digest *leaf)
 {
-    struct store_digest other = {.walk = {.from = leaf->walk.from, .at = STAMP_MAX, .most = 1000},
+    struct store_digest other = {.walk = {.from = leaf->walk.from,
+                                          .at = STAMP_MAX,
+                                          .most = 1000,
+                                          .versions = leaf->walk.versions},
                                  .to = leaf->last};
     enum err err = store_digest(p->to.store, &other);
     if (sim_crashed(p->to.env))
@@ -195,7 +203,10 @@ static const struct object_key greatest = {UINT8_MAX, UINT64_MAX, UINT64_MAX};
 bool pair_repair(struct pair *p, uint32_t leaf_size)
 {
     struct stamp at = store_last_stamp(p->from.store);
-    struct store_digest leaf = {.walk = {.at = at, .most = leaf_size, .more = true}};
+    struct store_digest leaf = {.walk = {.at = at,
+                                         .most = leaf_size,
+                                         .versions = store_keeps_versions(p->to.store),
+                                         .more = true}};
     struct store_pin pin;
     bool alive = true;
     store_pin(p->from.store, at, &pin);
@@ -212,7 +223,7 @@ bool pair_repair(struct pair *p, uint32_t leaf_size)
     while (!store_snapshots_copied(p->to.store, STAMP_ZERO, STAMP_ZERO))
         if (sim_crashed(p->to.env) || !sim_step(p->to.sim))
             return false;
-    enum err err = store_adopt_end(p->to.store, at);
+    enum err err = store_adopt_end_kept(p->to.store, at, store_kept_from(p->from.store));
     return acted(p, ACT_END, NULL, 0, err);
 }
 
