@@ -157,7 +157,7 @@ class Take(unittest.TestCase):
         os.setxattr(f'{self.here}/marked', 'user.colour', b'blue')
         self.assertGreater(self.taken()['tentative'], 0)
         self.assertEqual(read(f'{self.there}/saved'), 'as it was\n')
-        moment, = os.listdir(f'{self.here}/.snapshots')
+        moment, = (name for name in os.listdir(f'{self.here}/.snapshots') if 'download' not in name)
         self.assertEqual(read(f'{self.here}/.snapshots/{moment}/saved'), 'as it was\n')
 
         self.laptop.heal_network()
@@ -235,6 +235,17 @@ class Take(unittest.TestCase):
                 file.read() if mode == 'r' else file.write('x')
         self.assertEqual(caught.exception.errno, errno.ENETUNREACH)
 
+    def test_old_version_stays(self):
+        """The link needs minutes for the new version."""
+        write(f'{self.there}/report', 'old\n' * 10000)
+        self.take()
+        self.laptop.limit('1mbit')
+        write(f'{self.there}/report', 'new\n' * (4 << 20))
+        mm.until('the hoard lacks the new version', lambda: os.getxattr(f'{self.here}/report', 'user.pactfs.contents') == b'elsewhere')
+        self.cut()
+        self.elsewhere(f'{self.here}/report')
+        self.assertEqual(read(f'{self.here}/.snapshots/as it was before the last download/report'), 'old\n' * 10000)
+
     def test_part(self):
         """Only some paths are taken along."""
         for folder in ('thesis', 'photos', 'photos/last summer'):
@@ -263,7 +274,7 @@ class Take(unittest.TestCase):
         for name in ('note', 'photos/large'):
             self.elsewhere(f'{self.here}/{name}')
             self.elsewhere(f'{self.here}/{name}', 'a')
-        moment, = os.listdir(f'{self.here}/.snapshots') or ['']
+        moment, = [name for name in os.listdir(f'{self.here}/.snapshots') if 'download' not in name] or ['']
         self.elsewhere(f'{self.here}/.snapshots/{moment}/note')
         self.assertEqual(read(f'{self.here}/.snapshots/{moment}/book/two'), 'made later\n')
         os.rename(f'{self.here}/old', f'{self.here}/photos/renamed')

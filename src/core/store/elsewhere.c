@@ -224,3 +224,35 @@ enum err store_let_go(struct store *store, struct object_key *at, uint32_t most)
     }
     return OK;
 }
+
+/* --- a snapshot of the hoard's own --- */
+
+enum err store_take_own_snapshot(struct store *store, struct object_key key, struct bytes value)
+{
+    struct version version;
+    INVARIANT(store_is_hoard(store) && object_is_snapshot(&key));
+    const enum err err = lookup(store, &key, STAMP_MAX, &version);
+    if (err && err != ERR_NOENT)
+        return err;
+    if (stamp_compare(err ? STAMP_ZERO : version.stamp, store->last_stamp) >= 0)
+        return ERR_STALE;
+    struct moving m = {
+        .entries = {{.action = WRITE_PUT, .key = key, .value = value, .stamp = store->last_stamp}},
+        .count = 1};
+    arena_reset(&store->arena);
+    return move(store, &m, CLAIM_NEW);
+}
+
+enum err store_drop_own_snapshot(struct store *store, struct object_key key)
+{
+    struct version version;
+    INVARIANT(store_is_hoard(store) && object_is_snapshot(&key));
+    const enum err err = lookup(store, &key, STAMP_MAX, &version);
+    if (err || !version.present)
+        return err ? err : ERR_NOENT;
+    const struct stamp after = {version.stamp.time, version.stamp.node + 1};
+    struct moving m = {.entries = {{.action = WRITE_DELETE, .key = key, .stamp = after}},
+                       .count = 1};
+    arena_reset(&store->arena);
+    return move(store, &m, CLAIM_FREES);
+}

@@ -76,4 +76,11 @@ enum err store_fill(struct store *store, const struct store_filling *filling);
  * was the last. */
 enum err store_let_go(struct store *store, struct object_key *at, uint32_t most);
 
+/* A snapshot (snapshots.h) that only this hoard has: of the state at its last stamp, which does not
+ * change. It replaces one with that key, whose versions stay until the next sweep. STALE: the key
+ * has been used at that stamp or later. A state transfer deletes it. */
+enum err store_take_own_snapshot(struct store *store, struct object_key key, struct bytes value);
+/* Its deletion counts as made right after it, so undoing later commits does not bring it back. */
+enum err store_drop_own_snapshot(struct store *store, struct object_key key);
+
 #endif

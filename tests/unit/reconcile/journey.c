@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/fs/dir.h"
+#include "core/replica/offline/previous.h"
 #include "core/replica/reconcile/take.h"
 #include "core/store/elsewhere.h"
 #include "core/store/replicate.h"
@@ -498,8 +500,19 @@ static uint64_t hash_of(struct store *store, bool contents)
     return digest.hash;
 }
 
+static bool keeps_previous(struct store *store)
+{
+    const struct fs_volume volume = {.salt = store_identity(store)->salt};
+    const struct object_key key = snapshot_key(name_hash(&volume, bytes_from(PREVIOUS_NAME)));
+    struct object_version version;
+    return store_get(store, key, STAMP_MAX, &version) == OK && version.present;
+}
+
 static bool all_same(struct journey *j)
 {
+    for (uint32_t i = 0; i < TRAVELLERS; i++)
+        if (keeps_previous(j->machines[i].store)) /* spares the digests, which differ */
+            return false;
     struct stamp last = store_last_stamp(j->nodes[0].store);
     uint64_t hash = hash_of(j->nodes[0].store, true);
     for (uint32_t i = 1; i < NODES; i++)

@@ -233,6 +233,7 @@ void saves_overtake_contents(void **state);
 void reads_overtake_names(void **state);
 void unkept_contents_are_not_sent(void **state);
 void own_contents_stay(void **state);
+void old_versions_stay_until_new_ones_are_here(void **state);
 
 /* --- journey_far.c: anything is done to such files --- */
 

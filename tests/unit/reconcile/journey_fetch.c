@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/fs/snapshots.h"
+#include "core/replica/offline/previous.h"
 #include "core/store/replicate.h"
 
 #define PIECE       (256u << 10)
@@ -174,4 +176,126 @@ void own_contents_stay(void **state)
     assert_int_equal(m->compared, 1);
     sim_net_bandwidth(j->sim, m->number, 0);
     journey_over(j);
+}
+
+/* --- previous.h --- */
+
+static enum err ask_once(struct machine *m, struct fs_op op, struct fs_attr *out)
+{
+    struct request request = {0};
+    const enum err err = machine_ask(m, &request, &op);
+    *out = request.result.attr;
+    request_end(&request);
+    request_free(&request);
+    return err;
+}
+
+static enum err find_previous(struct machine *m, struct fs_attr *out)
+{
+    const struct fs_op op = {
+        .code = FS_LOOKUP, .ino = FS_SNAPSHOTS_INO, .name = bytes_from(PREVIOUS_NAME)};
+    return ask_once(m, op, out);
+}
+
+static void expect_previous(struct machine *m, const char *name, uint32_t count)
+{
+    struct fs_attr snapshot, file, unused;
+    assert_int_equal(find_previous(m, &snapshot), OK);
+    struct fs_op op = {.code = FS_LOOKUP,
+                       .ino = FS_ROOT_INO,
+                       .name = bytes_from(name),
+                       .txn = FS_TXN_SNAPSHOT | snapshot.ino};
+    assert_int_equal(ask_once(m, op, &file), OK);
+    assert_int_equal(file.size, count * PIECE);
+    for (uint32_t i = 0; i < count; i++) {
+        op = (struct fs_op){
+            .code = FS_READ, .ino = file.ino, .txn = op.txn, .offset = i * PIECE, .length = PIECE};
+        assert_int_equal(ask_once(m, op, &unused), OK);
+        memset(piece, (int)i + 1, PIECE);
+        assert_memory_equal(machine_buffer, piece, PIECE);
+    }
+}
+
+/* A machine notices only when it asks for something. */
+static void unplug(struct machine *m)
+{
+    struct fs_attr unused;
+    const struct fs_op seek = {.code = FS_SEEK, .ino = FS_ROOT_INO, .flags = 3};
+    machine_cut(m, true);
+    (void)ask_once(m, seek, &unused);
+    assert_int_equal(machine_state(m), APART_ALONE);
+}
+
+static void return_briefly(struct journey *j, struct machine *m)
+{
+    machine_cut(m, false);
+    while (machine_state(m) != APART_TOGETHER)
+        sim_advance(j->sim, 100 * MS);
+    sim_advance(j->sim, 2 * SECOND);
+    unplug(m);
+}
+
+/* As cp does, and as rsync does. Returns the first file. */
+static uint64_t rewrite_both(struct machine *other)
+{
+    struct fs_attr unused;
+    const uint64_t copied = machine_find(other, "copied");
+    const struct fs_op empty = {.code = FS_SETATTR, .ino = copied, .set = FS_SET_SIZE};
+    const struct fs_op replace = {.code = FS_RENAME,
+                                  .ino = FS_ROOT_INO,
+                                  .name = bytes_from("draft"),
+                                  .ino2 = FS_ROOT_INO,
+                                  .name2 = bytes_from("renamed")};
+    assert_int_equal(ask_once(other, empty, &unused), OK);
+    write_pieces(other, copied, 48);
+    write_pieces(other, machine_make(other, "draft"), 8);
+    assert_int_equal(ask_once(other, replace, &unused), OK);
+    return copied;
+}
+
+static void interrupt_refresh(struct journey *j, bool is_away)
+{
+    struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
+    struct fs_attr unused;
+    keep_logs(j);
+    programs_rest(j);
+    write_pieces(other, machine_make(other, "copied"), 3);
+    write_pieces(other, machine_make(other, "renamed"), 5);
+    journey_wait(j, all_together, "it may be cut off");
+    sim_advance(j->sim, SECOND);
+    sim_net_bandwidth(j->sim, m->number, BYTES_PER_S);
+    if (is_away) {
+        unplug(m);
+        machine_make(m, "letter");
+    }
+    const uint64_t copied = rewrite_both(other);
+    return_briefly(j, m);
+    for (uint32_t round = 0; round < 2; round++) {
+        assert_int_equal(read_piece(m, copied, 0), ERR_ELSEWHERE);
+        expect_previous(m, "copied", 3);
+        expect_previous(m, "renamed", 5);
+        machine_make(m, round ? "second" : "first");
+        sim_advance(j->sim, 60 * SECOND);
+        machine_kill(m, true);
+        machine_turn_on(m);
+        programs_rest(j);
+        expect_previous(m, "copied", 3);
+        return_briefly(j, m);
+    }
+    machine_cut(m, false);
+    sim_net_bandwidth(j->sim, m->number, 0);
+    journey_wait(j, all_together, "it has fetched the rest");
+    journey_compare(j);
+    unplug(m);
+    assert_int_equal(read_piece(m, copied, 47), OK);
+    assert_int_equal(find_previous(m, &unused), ERR_NOENT);
+    machine_cut(m, false);
+    journey_over(j);
+}
+
+void old_versions_stay_until_new_ones_are_here(void **state)
+{
+    (void)state;
+    interrupt_refresh(journey_begun(36), false);
+    interrupt_refresh(journey_begun(37), true);
 }

@@ -778,6 +778,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(reads_overtake_names),
         cmocka_unit_test(unkept_contents_are_not_sent),
         cmocka_unit_test(own_contents_stay),
+        cmocka_unit_test(old_versions_stay_until_new_ones_are_here),
         cmocka_unit_test(anything_in_part),
         cmocka_unit_test(anything_elsewhere),
         cmocka_unit_test(traces_go),

@@ -17,7 +17,6 @@
 #define STEPS       16u        /* searches in one turn of the loop */
 #define STEP_BLOCKS 64u        /* that one search looks at */
 #define RETRIES     8u         /* times `retry_ns`: the least timeout on a busy link */
-#define SPARE       (UINT64_C(192) << 20) /* of the disk, for offline changes */
 
 enum fetch_state {
     FETCH_FREE,
@@ -296,7 +295,7 @@ void fetcher_tick(struct fetcher *f)
 {
     struct env_space left;
     store_left(f->options.store, &left);
-    f->lacks_space = left.available < SPARE;
+    f->lacks_space = left.available < FETCHER_SPARE;
     bool are_lost = !f->runs; /* their replies were not taken */
     f->runs = true;
     for (const struct fetch *fetch = f->fetches; fetch < f->fetches + FETCHES; fetch++)

@@ -16,6 +16,8 @@
 #include "core/replica/group.h"
 #include "core/store/elsewhere.h"
 
+#define FETCHER_SPARE (UINT64_C(192) << 20) /* of the disk, for offline changes */
+
 struct fetcher;
 
 struct fetcher_options {

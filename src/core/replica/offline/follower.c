@@ -11,6 +11,7 @@
 #include "core/base/mark.h"
 #include "core/replica/group.h"
 #include "core/replica/offline/kept.h"
+#include "core/replica/offline/previous.h"
 #include "core/replica/offline/rejoin.h"
 #include "core/replica/repair/repair.h"
 #include "core/store/replicate.h"
@@ -27,6 +28,7 @@ struct follower {
     struct repair *repair;
     struct rejoin *rejoin; /* NULL: the copy has no changes of its own, or is compared */
     struct kept *kept;     /* NULL: the store is no hoard, and needs all contents in the records */
+    struct previous previous; /* only with `kept` */
     bool is_partial;
     struct stamp contents_until; /* AC6: records up to this one are wanted whole */
     struct stamp answered;
@@ -55,6 +57,13 @@ static struct follower *of(const struct group *group)
 static uint64_t mono_now(const struct follower *f)
 {
     return f->env->ops->mono_ns(f->env);
+}
+
+static bool is_filled(const struct follower *f)
+{
+    bool all, full;
+    kept_status(f->kept, &all, &full);
+    return all;
 }
 
 /* --- what repair asks --- */
@@ -165,6 +174,8 @@ static void turn_whole(void *ctx, bool whole)
 {
     struct follower *f = ctx;
     set_whole(&f->group, whole);
+    if (whole && f->kept && !f->broken) /* the records that have waited follow */
+        previous_keep(&f->previous, is_filled(f));
 }
 
 static void begin_rejoining(struct follower *f)
@@ -296,6 +307,8 @@ static void tick(struct env_timer *timer)
         repair_copy_tick(f->repair);
     if (f->kept)
         kept_tick(f->kept, may_fill(f));
+    if (f->kept && f->group.whole && !f->broken && !f->rejoin && !repair_copies(f->repair))
+        previous_tick(&f->previous, is_filled(f), !f->holds);
     sync_now_and_then(f, now);
 }
 
@@ -320,6 +333,8 @@ static void heartbeat(struct follower *f, uint32_t from, const struct message *m
     f->heard = mono_now(f);
     f->primary = m->heartbeat.committed;
     f->ahead = f->ahead && stamp_less(m->heartbeat.committed, store_last_stamp(f->store));
+    if (f->kept && !f->holds && !f->rejoin && is_level(f))
+        previous_note_level(&f->previous);
     if (!f->holds || listens(f))
         say(f, MESSAGE_HEARD, m->heartbeat.sent_ns);
 }
@@ -353,6 +368,8 @@ static bool take(struct follower *f, const struct message *m)
         settle(f);
         return true;
     }
+    if (f->kept && !m->session)
+        previous_keep(&f->previous, is_filled(f));
     enum err err = store_commit_record(f->store, &shipped);
     if (err == ERR_FAILED || err == ERR_IO)
         store_broke(&f->group, err);
@@ -584,6 +601,7 @@ struct follower *follower_new(const struct follower_options *options)
                                                     .timing = &f->timing,
                                                     .hoards = !options->becomes_replica});
     f->kept = keep(f, options->part);
+    f->previous = (struct previous){.env = f->env, .store = f->store};
     f->is_partial = options->part != NULL;
     f->tick.fire = tick;
     f->ack.fire = acknowledge;

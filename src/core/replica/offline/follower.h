@@ -19,6 +19,7 @@
  *   AC6  A hoard takes other clients' records without their contents, and fetches these apart
  *        (kept.h). It refuses such a record for a file with changes of this machine, and asks for
  *        the whole: reintegration never makes those unreadable, and owed changes can be applied.
+ *        Until the contents are here, it keeps the old versions (previous.h).
  *   AC7  While the client rests and the copy has every record, it gets one heartbeat in each of the
  *        client's pauses. Records still come at once, and heartbeats with them.
  */
