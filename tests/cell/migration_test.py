@@ -103,6 +103,18 @@ class Cells(Mounting):
 
 
 class Guide(Cells):
+    def test_old_versions_move_too(self):
+        old, new = self.new_cell('old', 1), self.new_cell('new', 1)
+        self.pactfs(old[0].home, 'volume', 'create', 'work', 'replicas=1', 'versions=close')
+        path = pathlib.Path(self.mounted(old[0].home, 'before').where, 'file')
+        for text in 'one', 'two':
+            with path.open('w', encoding='utf-8') as file:
+                print(text, file=file, flush=True)
+                os.fsync(file.fileno())
+        self.assertEqual(self.mounts.pop().end(), 0)
+        self.migrate(old, new, '--yes')
+        self.assertEqual(self.pactfs(new[0].home, 'version', 'show', self.mounted(new[0].home, 'after').where + '/file', '1'), 'one\n')
+
     def test_guide_and_refusals(self):
         self.lab, self.cloud = self.new_cell('lab', 2), self.new_cell('cloud', 2)
         self.pactfs(self.lab[0].home, 'volume', 'create', 'work', 'replicas=2', 'mount=auto')

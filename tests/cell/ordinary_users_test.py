@@ -3,6 +3,7 @@
 """Ordinary users: the volumes that they create, and their trash, versions and snapshots on root's mount."""
 import json
 import os
+import re
 import struct
 import subprocess
 import time
@@ -77,6 +78,20 @@ class RootDirectory(Users):
         self.wait_for('the node is listed', lambda: 'late' in self.pactfs('node', 'list'))
         self.pactfs('volume', 'create', 'v', 'replicas=1', '--on', 'a', '--owner', f'{ANN}:{TEAM}')
         self.assertEqual(self.owner(self.mount(self.nodes[0]).where), (ANN, TEAM))
+
+
+class OwnMount(Users):
+    def test_overwriting_uses_a_transaction_if_it_can_keep_the_groups(self):
+        nobody = 65534  # fusermount3 needs a user with a name
+        said = self.sh(nobody, f"""cd; trap 'pactfs down --force --yes' EXIT
+            pactfs init --listen 127.0.0.1:{free_port()}; pactfs volume create v replicas=1; pactfs mount v m
+            mkdir m/own m/team; echo old | tee m/own/file > m/team/file; chgrp {TEAM} m/team/file; pactfs snapshot create v then
+            for dir in own team; do
+                echo new > m/$dir/file; pactfs restore m/$dir --at then --overwrite; grep -qx old m/$dir/file
+            done
+            test $(stat -c %g m/team/file) = {TEAM}""", groups=[TEAM])
+        self.assertEqual(re.findall(r'not atomic: (.*?), .*/m/(\w+) --at', said), [('on your own mount', 'team')], said)
+        self.assertEqual(said.count('not atomic'), 1, said)
 
 
 class RootsMount(Users):
