@@ -34,6 +34,7 @@
  *          limits-ms       limits of directories and users are set or taken away after so long or
  *                          twice that; 0: none. See cluster_limits.c
  *          registry-loss   of a million requests to the registry, or answers, so many are lost
+ *          registry-ms     the timeout of those requests (1000)
  *          registry-inside 1: it runs on the first three nodes: who is cut off from two of them
  *                          does not reach it
  *          resets          1: the end of a process may break its connections: cluster_connections.h
@@ -134,7 +135,7 @@ static const char *const option_keys[] = {
     "guarded",         "rescues",        "guests",        "savers-ms",       "size-bytes",
     "watchers-ms",     "feed-events",    "lock-files-ms", "unseen-view",     "obstacles",
     "deleted",         "savers-open-ms", "bulk-files",    "resize-ms",       "recache",
-    "resets",          "skew-ms",        "barriers-ms",
+    "resets",          "skew-ms",        "barriers-ms",   "registry-ms",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -183,6 +184,7 @@ static const char *refuses(const struct scenario *s)
                    "and numbers: least, failover-ms, "
                    "agents, "
                    "slots, patience-ms, turns-ms, away-ms, hoards, repair-kib, registry-loss, "
+                   "registry-ms, "
                    "messages, segment-bytes, "
                    "overlay-bytes, replay-bytes, pending-bytes, clean-percent, spare-segments, "
                    "unsynced-ms, pad, again";
@@ -489,6 +491,7 @@ struct cluster *cluster_new(struct run *run, const struct cluster_place *place)
     set_contract(cluster, s);
     cluster_chunks_new(cluster);
     const struct sim_registry_options options = {
+        .deadline_ns = option(s, "registry-ms", 1000) * MS,
         .late_per_million = (unsigned)option(s, "registry-loss", 0) / 4,
         .lost_per_million = (unsigned)option(s, "registry-loss", 0),
     };

@@ -188,12 +188,13 @@ static void maybe_set(struct scenario *s, bool wanted, const char *key, uint64_t
 static void draw_surroundings(struct scenario *s, struct chance *chance)
 {
     const uint32_t loss = chance_below(chance, 200000), distance = between(chance, 2, 150);
-    const uint32_t pad = between(chance, 1000, 12000);
+    const uint32_t pad = between(chance, 1000, 12000), timeout = between(chance, 300, 1200);
     if (strcmp(s->system, "primary") != 0)
         return;
     maybe_set(s, !one_in(chance, 4), "resets", 1);
     maybe_set(s, !one_in(chance, 4), "skew-ms", 60000);
     maybe_set(s, !one_in(chance, 3), "registry-inside", 1);
+    maybe_set(s, true, "registry-ms", timeout); /* 1000 would always end exactly at a tick */
     maybe_set(s, one_in(chance, 6), "registry-loss", loss);
     maybe_set(s, one_in(chance, 6), "distance-ms", distance);
     maybe_set(s, one_in(chance, 6), "agents", 2);
