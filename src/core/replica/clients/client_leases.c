@@ -320,7 +320,7 @@ static void look_at_others(struct writing *w, bool writes)
         if (writes)
             ws_each_object(ws, true, write_of, w);
         w->writes = false;
-        if (c->leases.grants.exclusive && w->asks && !MUTANT(exclusive_lease_read))
+        if (c->leases.grants.exclusive && !MUTANT(exclusive_lease_read))
             ws_each_object(ws, false, read_of, w);
     } while (w->lost);
     client_leases_asked(c);
