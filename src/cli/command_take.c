@@ -270,10 +270,11 @@ static int may_remove(const struct arguments *arguments, const struct subject *s
                         "mount it while the cell is reachable: pactfs mount %s DIR. To discard "
                         "them: pactfs hoard delete --force %s",
                         name, (unsigned long long)copy->left, name, name);
-    return complain("the mount of '%s' ended uncleanly, so its hoard may have changes that the "
-                    "cell lacks. To keep them, mount it while the cell is reachable: pactfs mount "
-                    "%s DIR. To discard them: pactfs hoard delete --force %s",
-                    name, name, name);
+    return complain(
+        "the mount of '%s' ended offline or uncleanly, so its hoard may have changes that the "
+        "cell lacks. To keep them, mount it while the cell is reachable: pactfs mount "
+        "%s DIR. To discard them: pactfs hoard delete --force %s",
+        name, name, name);
 }
 
 /* No process uses it. */
