@@ -112,7 +112,7 @@ static size_t record_seed(uint8_t *out, bool moved)
          .sums = sums,
          .stamp = stamp},
     };
-    struct record_out record = {entries, 5, stamp, moved};
+    struct record_out record = {entries, 5, stamp, moved, 0};
     uint32_t weights[5];
     struct arena arena;
     struct frame frame = {.payload_len = 5000, .sequence = 9, .durable = 8};
