@@ -4,7 +4,8 @@
  *
  * Each attempt has two processes. One serves the transaction's view (node/mount/transaction.h), and
  * its child runs the command (txn/supervisor.h). This one waits for both, and tries again. On
- * root's mounts, another user has a proxy in place of the first (txn/proxy.h).
+ * root's mounts, another user has a proxy in place of the first (txn/proxy.h). A third one keeps
+ * the files that the command moves in (txn/holder.h).
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -22,8 +23,8 @@
 #include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/run/run.h"
+#include "cli/txn/holder.h"
 #include "cli/txn/namespaces.h"
-#include "cli/txn/originals.h"
 #include "cli/txn/places.h"
 #include "cli/txn/proxy.h"
 #include "cli/txn/supervisor.h"
@@ -43,7 +44,7 @@ struct attempt {
     struct txn_command command;
     struct txn_places places;
     struct txn_proxy proxy;
-    struct txn_originals originals;
+    struct txn_holder holder;
     uint32_t number; /* from 0 */
 };
 
@@ -111,29 +112,17 @@ static int transact(struct attempt *attempt)
     return mounting_run(&attempt->options);
 }
 
-/* No signal and no deadline may cut the copying short. */
-static void return_originals(void *originals)
+static bool start_holder(struct attempt *attempt)
 {
-    sigset_t all;
-    sigfillset(&all);
-    sigprocmask(SIG_BLOCK, &all, NULL);
-    alarm(0);
-    if (shared->end.outcome != TRANSACTION_COMMITTED)
-        txn_originals_restore(originals, &shared->returned);
-}
-
-_Noreturn static void carry_out(struct attempt *attempt)
-{
+    struct txn_holder *holder = &attempt->holder;
+    *holder = (struct txn_holder){0};
     for (uint32_t i = 0; i < attempt->proxy.count; i++)
-        txn_originals_add_view(&attempt->originals, attempt->proxy.mounts[i].point);
+        txn_originals_add_view(&holder->originals, attempt->proxy.mounts[i].point);
     for (uint32_t i = 0; i < attempt->places.count; i++)
-        txn_originals_add_view(&attempt->originals, attempt->places.items[i].dir);
-    attempt->transaction.creating = attempt->command.worker.function ? NULL : txn_originals_hold;
-    attempt->transaction.ctx = &attempt->originals;
-    attempt->transaction.abandoned = return_originals;
-    const int code = transact(attempt);
-    return_originals(&attempt->originals);
-    _exit(code);
+        txn_originals_add_view(&holder->originals, attempt->places.items[i].dir);
+    attempt->transaction.creating = txn_holder_ask;
+    attempt->transaction.ctx = holder;
+    return txn_holder_start(holder, &shared->end, &shared->returned);
 }
 
 /* Both processes of the attempt hold the pipe's other end. */
@@ -156,20 +145,23 @@ static void try(struct attempt *attempt)
     end->error.text[0] = 0;
     shared->returned = (struct txn_returned){0};
     fflush(NULL);
-    const bool ready = (!worker->function || txn_worker_start(worker, &shared->function_has_run)) &&
+    const bool ready = (worker->function ? txn_worker_start(worker, &shared->function_has_run)
+                                         : start_holder(attempt)) &&
                        pipe2(lifeline, O_CLOEXEC) == 0;
     const pid_t pid = running = ready ? process_fork_tied(SIGTERM) : -1;
     if (pid == 0)
-        carry_out(attempt);
+        _exit(transact(attempt));
     if (pid < 0) {
         err_say(&end->error, ERR_IO, "cannot start a process: %s.", strerror(errno));
         txn_worker_end(worker);
+        txn_holder_end(&attempt->holder);
         return;
     }
     await_processes(lifeline);
     txn_worker_end(worker);
     running = 0;
     const int status = process_wait(pid);
+    txn_holder_end(&attempt->holder);
     if (WIFSIGNALED(status) && end->outcome == TRANSACTION_NOT_BEGUN) {
         end->outcome = TRANSACTION_UNKNOWN; /* at any moment */
         err_say(&end->error, ERR_IO, "its process was killed, possibly");
@@ -244,6 +236,19 @@ static void report_originals(const struct txn_returned *returned)
         complain("%u of them are called NAME.~1~ or the like now, because their names were taken. "
                  "Check them before you run the command again",
                  returned->renamed);
+    if (returned->narrowed[0])
+        complain(
+            "some of them are private now, because you cannot set their group or ACL, such as %s",
+            returned->narrowed);
+    if (returned->refused[0])
+        complain("mv was refused (it says 'Too many open files'): a transaction of a user other "
+                 "than root cannot keep the group or ACL of %s, so more users might get access. "
+                 "Move it outside the transaction",
+                 returned->refused);
+    if (returned->exposed[0])
+        complain("the command has read and deleted files whose group or ACL a copy in the "
+                 "transaction cannot have, such as %s. If it copied them, check who has access now",
+                 returned->exposed);
 }
 
 static bool may_succeed_again(enum mounting_outcome outcome)
@@ -259,7 +264,8 @@ static void try_until_settled(struct attempt *attempt, uint64_t retry)
         txn_input_open(&shared->input);
     try(attempt);
     while (may_succeed_again(end->outcome) && attempt->number < retry && !end->signal &&
-           !shared->returned.failed && !shared->returned.directories && !shared->returned.renamed) {
+           !shared->returned.failed && !shared->returned.directories && !shared->returned.renamed &&
+           !shared->returned.narrowed[0]) {
         int failure = txn_input_rewind(&shared->input);
         if (failure) {
             complain("the command is not run again, because its standard input could not be saved "

@@ -37,6 +37,7 @@ cli_sources += files(
   'txn/channel.c',
   'txn/covers.c',
   'txn/function.c',
+  'txn/holder.c',
   'txn/inherited.c',
   'txn/input.c',
   'txn/mv_operands.c',

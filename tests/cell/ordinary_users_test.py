@@ -206,6 +206,40 @@ class RootsMount(Users):
         self.sh(ANN, 'pactfs txn m -- sh -c "mv ~/tree m/ann && exit 9"', code=9)
         self.assertEqual(self.sh(ANN, listing), before)
 
+    def test_moved_files_keep_their_groups_and_acls(self):
+        self.cell_of(2)
+        self.homes([])
+        home = f'{self.top}/home{ANN}'
+        move = "sh -c 'for f; do cat < $f > m/ann/${f##*/}; rm $f; done; chmod 500 ~/t; exit $CODE' - ~/t/team ~/t/denied"
+
+        def ann(script, code=0):
+            return self.sh(ANN, script, code, groups=[TEAM])
+
+        def state():
+            return {path: (os.stat(path).st_mode, self.owner(path), {name: os.getxattr(path, name) for name in os.listxattr(path)})
+                    for path in (f'{home}/t/{name}' for name in os.listdir(f'{home}/t'))}
+
+        ann(f'mkdir ~/t; cd ~/t; mkdir dir; echo x | tee team open > denied; chgrp {TEAM} team open dir; chmod 660 team; chmod 644 open; chmod 755 dir')
+        acl = struct.pack('<I' + 'HHi' * 5, 2, 1, 6, -1, 2, 0, BOB, 4, 0, -1, 0x10, 6, -1, 0x20, 4, -1)
+        os.setxattr(f'{home}/t/denied', 'system.posix_acl_access', acl)
+        os.setxattr(f'{home}/t', 'system.posix_acl_default', acl)  # which no file may inherit on its return
+        before = state()
+        self.assertIn('put back: 2', ann("pactfs txn m -- sh -c 'mv ~/t/open ~/t/dir m/ann && exit 9'", 9))
+        self.assertEqual(state(), before)
+        self.assertIn('put back: 2', ann(f'CODE=9 pactfs txn m -- {move}', 9))
+        self.assertEqual(state(), before)
+        self.assertEqual(ann('stat -c %a ~/t; chmod 700 ~/t'), '500\n')
+
+        for name in 't', 't/team', 't/denied':
+            self.assertIn(f'cannot keep the group or ACL of {home}/{name},', ann(f'pactfs txn m -- mv ~/{name} m/ann', 1))
+        self.assertEqual((state(), ann('ls m/ann')), (before, ''))
+
+        ann('umask 027; echo x > ~/foreign')
+        os.chown(f'{home}/foreign', ANN, BOB)
+        self.assertIn('private now', ann("pactfs txn m -- sh -c 'mv ~/foreign m/ann && exit 9'", 9))
+        self.assertEqual(ann('stat -c %a ~/foreign'), '600\n')
+        self.assertIn('check who has access', ann(f'CODE=0 pactfs txn m -- {move}'))
+
     def test_overwriting_is_atomic(self):
         """The files keep a group and an ACL, which a transaction's own namespace cannot name."""
         self.cell_of(2)

@@ -5,9 +5,12 @@
 #include "cli/txn/originals.h"
 
 #include <dirent.h>
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/posix_acl.h>
+#include <linux/posix_acl_xattr.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,6 +33,8 @@
 #define OTHER_NAMES       1000u
 #define FD_PATH_MAX       32u
 #define DELETED           " (deleted)"
+#define ACCESS_ACL        "system.posix_acl_access"
+#define DEFAULT_ACL       "system.posix_acl_default"
 
 struct identity {
     uint64_t device, ino;
@@ -62,7 +67,50 @@ void txn_originals_add_view(struct txn_originals *originals, const char *point)
     clock_gettime(CLOCK_REALTIME_COARSE, &originals->began);
 }
 
+/* --- what a user namespace cannot copy --- */
+
+static bool acl_names_others(const char *path, const char *name)
+{
+    struct posix_acl_xattr_entry entry;
+    char *acl = allocated(malloc(XATTR_SIZE_MAX));
+    const ssize_t size = getxattr(path, name, acl, XATTR_SIZE_MAX);
+    bool found = false;
+    for (size_t at = sizeof(struct posix_acl_xattr_header);
+         !found && (ssize_t)(at + sizeof entry) <= size; at += sizeof entry) {
+        memcpy(&entry, acl + at, sizeof entry);
+        found = (le16toh(entry.e_tag) == ACL_USER && le32toh(entry.e_id) != geteuid()) ||
+                (le16toh(entry.e_tag) == ACL_GROUP && le32toh(entry.e_id) != getegid());
+    }
+    free(acl);
+    return found;
+}
+
+/* Does it matter for access which group the file has? */
+static bool group_matters(const struct original *file)
+{
+    char path[FD_PATH_MAX];
+    return (file->st.st_mode >> 3 & 7) != (file->st.st_mode & 7) ||
+           getxattr(fd_path(file->fd, path), ACCESS_ACL, NULL, 0) > 0;
+}
+
+/* TO5. Root has no user namespace. Any copy loses a group that the user is not in. */
+static bool copy_is_exposed(const struct original *file)
+{
+    char path[FD_PATH_MAX];
+    const gid_t group = file->st.st_gid;
+    fd_path(file->fd, path);
+    return geteuid() != 0 &&
+           ((group != getegid() && group_member(group) && group_matters(file)) ||
+            acl_names_others(path, ACCESS_ACL) || acl_names_others(path, DEFAULT_ACL));
+}
+
 /* --- holding --- */
+
+/* Through the operands of one mv. */
+struct walk {
+    struct txn_originals *originals;
+    struct txn_returned *out;
+};
 
 static bool is_view(const struct txn_originals *originals, dev_t device)
 {
@@ -72,8 +120,8 @@ static bool is_view(const struct txn_originals *originals, dev_t device)
     return false;
 }
 
-/* The command runs by now, so its own limit stays. The view is the last mount at its point. */
-static void prepare(struct txn_originals *originals, uint32_t thread)
+/* The view is the last mount at its point. */
+static void prepare(struct txn_originals *originals, uint32_t attempt, uint32_t thread)
 {
     struct mount_table table;
     struct rlimit limit;
@@ -82,7 +130,7 @@ static void prepare(struct txn_originals *originals, uint32_t thread)
         setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit.rlim_max, limit.rlim_max});
     for (uint32_t i = 0; i < originals->count; i++)
         text_add(&originals->view_points, "%s%c", originals->points[i], 0);
-    (void)mount_table_open(&table, 0);
+    (void)mount_table_open(&table, attempt);
     for (struct mount_entry entry; mount_table_next(&table, &entry);)
         for (uint32_t i = 0; i < originals->count; i++)
             if (strcmp(entry.dir, originals->points[i]) == 0)
@@ -190,10 +238,10 @@ static bool hold_open_files(struct txn_originals *originals, uint32_t thread, bo
     return held;
 }
 
-static bool hold_tree(struct txn_originals *originals, char path[PATH_MAX], struct identity parent);
+static bool hold_tree(struct walk *walk, char path[PATH_MAX], struct identity parent);
 
 /* mv cannot copy a directory that cannot be listed, and deletes nothing then. */
-static bool hold_entries(struct txn_originals *originals, char path[PATH_MAX], struct identity id)
+static bool hold_entries(struct walk *walk, char path[PATH_MAX], struct identity id)
 {
     const size_t len = strlen(path);
     bool held = true;
@@ -204,14 +252,15 @@ static bool hold_entries(struct txn_originals *originals, char path[PATH_MAX], s
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
             held = (size_t)snprintf(path + len, PATH_MAX - len, "/%s", entry->d_name) <
                        PATH_MAX - len &&
-                   hold_tree(originals, path, id);
+                   hold_tree(walk, path, id);
     closedir(dir);
     return held;
 }
 
 /* TO4. One that was held before may have been renamed or changed since. */
-static bool hold_tree(struct txn_originals *originals, char path[PATH_MAX], struct identity parent)
+static bool hold_tree(struct walk *walk, char path[PATH_MAX], struct identity parent)
 {
+    struct txn_originals *originals = walk->originals;
     struct statx st;
     if (path_in_views(&originals->view_points, path) ||
         !examine(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, &st))
@@ -223,7 +272,11 @@ static bool hold_tree(struct txn_originals *originals, char path[PATH_MAX], stru
     file->path = allocated(strdup(path));
     file->parent = parent;
     (void)fstat(file->fd, &file->st);
-    return !S_ISDIR(st.stx_mode) || hold_entries(originals, path, file->id);
+    if (copy_is_exposed(file)) {
+        (void)snprintf(walk->out->refused, sizeof walk->out->refused, "%.1000s", path);
+        return false;
+    }
+    return !S_ISDIR(st.stx_mode) || hold_entries(walk, path, file->id);
 }
 
 static bool hold_operand(void *ctx, char path[PATH_MAX])
@@ -234,19 +287,28 @@ static bool hold_operand(void *ctx, char path[PATH_MAX])
     return !examine(AT_FDCWD, above, 0, &st) || hold_tree(ctx, path, inode_of(&st));
 }
 
-bool txn_originals_hold(void *ctx, uint32_t thread)
+bool txn_originals_hold(struct txn_originals *originals, uint32_t attempt, uint32_t thread,
+                        struct txn_returned *out)
 {
-    struct txn_originals *originals = ctx;
+    struct walk walk = {originals, out};
     struct mv_run run;
     if (!originals->knows_views)
-        prepare(originals, thread);
+        prepare(originals, attempt, thread);
     const bool by_mv = mv_run_of(thread, &run);
     if (by_mv && !hash_find(&originals->runs, run_shape, &run)) {
-        if (!mv_each_operand(&run, &originals->view_points, hold_operand, originals))
+        if (!mv_each_operand(&run, &originals->view_points, hold_operand, &walk))
             return false;
         (void)hash_add(&originals->runs, run_shape, &run, NULL);
     }
     return hold_open_files(originals, thread, by_mv) || !by_mv;
+}
+
+void txn_originals_find_exposed(const struct txn_originals *originals, struct txn_returned *out)
+{
+    const struct original *files = originals->files.entries;
+    for (uint32_t i = 0; i < originals->files.count && !out->exposed[0]; i++)
+        if (is_deleted(&files[i]) && copy_is_exposed(&files[i]))
+            (void)snprintf(out->exposed, sizeof out->exposed, "%s", files[i].path);
 }
 
 /* --- putting back --- */
@@ -271,25 +333,51 @@ static int make_parents(char *path, const struct stat *file, char **name, uint32
     return dir;
 }
 
-/* As far as this user may set them. `to` is a descriptor with O_PATH. */
-static void copy_attributes(const struct original *file, int to)
+/* Also removes one that `to` has inherited from its directory. */
+static bool copy_acl(const char *from, const char *to, const char *name, char *value)
+{
+    const ssize_t size = getxattr(from, name, value, XATTR_SIZE_MAX);
+    if (size > 0)
+        return setxattr(to, name, value, (size_t)size, 0) == 0;
+    return removexattr(to, name) == 0 || errno == ENODATA || errno == ENOTSUP;
+}
+
+/* As far as this user may set them. `to` is a descriptor with O_PATH. The access ACL comes last: it
+ * may take the right to set the others. False: the copy stays private, or more users had access. */
+static bool copy_attributes(const struct original *file, int to)
 {
     char from[FD_PATH_MAX], path[FD_PATH_MAX];
     char *names = allocated(malloc(XATTR_LIST_MAX + XATTR_SIZE_MAX)),
          *value = names + XATTR_LIST_MAX;
     const struct stat *st = &file->st;
     const bool owned = fchownat(to, "", st->st_uid, st->st_gid, AT_EMPTY_PATH) == 0;
+    const bool grouped = owned || fchownat(to, "", (uid_t)-1, st->st_gid, AT_EMPTY_PATH) == 0;
     const ssize_t length = listxattr(fd_path(file->fd, from), names, XATTR_LIST_MAX);
+    bool same_access = true;
     fd_path(to, path);
     for (ssize_t at = 0; at < length; at += (ssize_t)strlen(names + at) + 1) {
         const ssize_t size = getxattr(from, names + at, value, XATTR_SIZE_MAX);
-        if (size >= 0)
+        if (size >= 0 && strcmp(names + at, ACCESS_ACL) != 0)
             (void)setxattr(path, names + at, value, (size_t)size, 0);
     }
-    if (!S_ISLNK(st->st_mode))
-        (void)chmod(path, st->st_mode & (owned || S_ISDIR(st->st_mode) ? 07777 : 0777));
+    if (!S_ISLNK(st->st_mode)) {
+        const mode_t kept = owned || S_ISDIR(st->st_mode) ? 07777 : 0777;
+        same_access = (grouped || !group_matters(file)) &&
+                      (!S_ISDIR(st->st_mode) || copy_acl(from, path, DEFAULT_ACL, value)) &&
+                      copy_acl(from, path, ACCESS_ACL, value);
+        (void)chmod(path, same_access ? st->st_mode & kept : (st->st_mode & S_IRWXU) | S_IRUSR);
+    }
     (void)utimensat(AT_FDCWD, path, (const struct timespec[]){st->st_atim, st->st_mtim}, 0);
     free(names);
+    return same_access;
+}
+
+/* The command may have made the directory read-only after the move. True: restore `before`. */
+static bool make_writable(int dir, struct stat *before)
+{
+    char link[FD_PATH_MAX];
+    return fstat(dir, before) == 0 && !(before->st_mode & S_IWUSR) &&
+           chmod(fd_path(dir, link), (before->st_mode & 07777) | S_IWUSR) == 0;
 }
 
 /* These return false with errno; EEXIST: the name is taken. */
@@ -326,12 +414,13 @@ static bool make_copy(const struct original *file, int dir, const char *name)
     return mknodat(dir, name, type | 0600, file->st.st_rdev) == 0;
 }
 
-static void finish(const struct original *file)
+static void finish(const struct original *file, struct txn_returned *out)
 {
     const int made = open_without_links(AT_FDCWD, file->back);
     if (made < 0)
         return;
-    copy_attributes(file, made);
+    if (!copy_attributes(file, made))
+        (void)snprintf(out->narrowed, sizeof out->narrowed, "%s", file->back);
     close(made);
 }
 
@@ -353,9 +442,11 @@ static int put_back(struct txn_originals *originals, struct original *file, cons
         hash_find(&originals->files, shape, &(struct identity){file->id.device, file->id.ino, 0});
     const bool is_dir = S_ISDIR(file->st.st_mode);
     char *path = path_below(above, strrchr(file->path, '/') + 1), *wanted = NULL;
-    char name[NAME_MAX + 1];
+    char name[NAME_MAX + 1], link[FD_PATH_MAX];
+    struct stat before;
     const int dir = make_parents(path, &file->st, &wanted, &out->directories);
     int failure = dir < 0 ? errno : EEXIST;
+    const bool was_read_only = dir >= 0 && make_writable(dir, &before);
     bool linked = false;
     if (!is_dir)
         (void)fstat(file->fd, &file->st);
@@ -371,7 +462,9 @@ static int put_back(struct txn_originals *originals, struct original *file, cons
     if (!failure)
         file->back = path_below(above, name);
     if (!failure && !linked && !is_dir)
-        finish(file);
+        finish(file, out);
+    if (was_read_only)
+        (void)chmod(fd_path(dir, link), before.st_mode & 07777);
     if (dir >= 0)
         close(dir);
     free(path);
@@ -414,5 +507,5 @@ void txn_originals_restore(struct txn_originals *originals, struct txn_returned 
         restore(originals, &files[i], out);
     for (uint32_t i = count; i-- > 0;)
         if (S_ISDIR(files[i].st.st_mode) && files[i].back)
-            finish(&files[i]);
+            finish(&files[i], out);
 }
