@@ -295,9 +295,6 @@ static void too_late(uv_timer_t *timer)
     entry_remove(&mounting->entry);
     if (!mounting->mount && !mounting->ended)
         report_unsent(mounting);
-    const struct mounting_transaction *transaction = mounting->options->transaction;
-    if (transaction && transaction->abandoned)
-        transaction->abandoned(transaction->ctx);
     _exit(1);
 }
 

@@ -75,7 +75,6 @@ struct mounting_transaction {
     uint32_t other_count;
     struct mounting_end *end;
     bool (*creating)(void *ctx, uint32_t thread); /* as in mount_options */
-    void (*abandoned)(void *ctx); /* the process ends without returning; may be NULL */
     void *ctx;
 };
 
