@@ -14,6 +14,8 @@
 
 #define SIGNATURE_MASK UINT64_C(15)
 #define SIGNATURE      UINT64_C(9)
+#define LANE_MASK      UINT64_C(0x7f0) /* AN4: of the counter, between signature and ID_TAGGED */
+#define COUNTER_MASK   UINT64_C(0xfff)
 
 /* Beside GROUP_OBJECT. Every release takes it for a cached answer that is out of range, and
  * ignores it (clients/answers.c). */
@@ -52,6 +54,7 @@ void ancestry_of_store(struct store *store, struct ancestry *out)
 
 struct timeline_writer {
     struct stamp last; /* of its last record */
+    uint64_t lane;     /* AN4 */
     struct arena arena;
 };
 
@@ -70,9 +73,12 @@ void timeline_writer_free(struct timeline_writer *writer)
     free(writer);
 }
 
-struct stamp timeline_next_stamp(struct hlc *clock, uint64_t wall_ns)
+struct stamp timeline_next_stamp(const struct timeline_writer *writer, struct hlc *clock,
+                                 uint64_t wall_ns)
 {
     const uint64_t least = hlc_next(clock, wall_ns).time;
+    if (!(least & COUNTER_MASK))
+        clock->last.time += writer->lane;
     clock->last.time += (SIGNATURE - least) & SIGNATURE_MASK;
     INVARIANT(clock->last.time >= least && stamp_may_have_timeline(clock->last));
     return clock->last;
@@ -88,7 +94,9 @@ void timeline_prepare(struct timeline_writer *writer, struct env *env, struct st
     ancestry_of_store(store, &ancestry);
     if (MUTANT(restart_continues_timeline) && ancestry.count)
         return;
-    ancestry_fork(&ancestry, last.time, env->ops->random(env));
+    const uint64_t random = env->ops->random(env);
+    writer->lane = random & LANE_MASK;
+    ancestry_fork(&ancestry, last.time, random);
     arena_reset(&writer->arena);
     struct write *items = ARENA_ARRAY(&writer->arena, struct write, writes->count + 1);
     if (writes->count)
