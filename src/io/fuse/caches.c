@@ -83,16 +83,6 @@ struct notification {
     struct kernel_job *job;
 };
 
-/* 0 or an errno. */
-static int start_notifier(struct mount *mount)
-{
-    if (mount->severed)
-        return ECANCELED;
-    if (!mount->notifier)
-        mount->notifier = notifier_new(mount);
-    return notifier_start(mount->notifier);
-}
-
 static void notified(struct notifier_job *sent)
 {
     struct notification *notification = OWNER(sent, struct notification, sent);
@@ -112,7 +102,7 @@ static bool start_job(struct kernel_cache *cache, struct kernel_job *job)
                                                [KERNEL_LOOK] = NOTIFIER_LOOK,
                                                [KERNEL_EXPIRE] = NOTIFIER_EXPIRE,
                                                [KERNEL_UNHASH] = NOTIFIER_UNHASH};
-    if (start_notifier(mount_of(cache)) != 0)
+    if (notifier_ensure(mount_of(cache)) != 0)
         return false;
     struct notification *notification = allocated(malloc(sizeof *notification));
     *notification = (struct notification){{.task = tasks[job->task],
@@ -348,7 +338,7 @@ void mount_cache_pages(struct mount *mount, bool on)
     if (options->editions || options->judged || options->expire_ms || mount->severed)
         return;
     INVARIANT(!on || options->shared);
-    const int error = on && mount->cache.paging != KERNEL_PAGING_ON ? start_notifier(mount) : 0;
+    const int error = on && mount->cache.paging != KERNEL_PAGING_ON ? notifier_ensure(mount) : 0;
     mount->cache.paging = on && !error ? KERNEL_PAGING_ON : KERNEL_PAGING_OFF;
     if (!error)
         return;

@@ -156,6 +156,15 @@ int notifier_start(struct notifier *notifier)
     return 0;
 }
 
+int notifier_ensure(struct mount *mount)
+{
+    if (mount->severed)
+        return ECANCELED;
+    if (!mount->notifier)
+        mount->notifier = notifier_new(mount);
+    return notifier_start(mount->notifier);
+}
+
 void notifier_run(struct notifier *notifier, struct notifier_job *job)
 {
     INVARIANT(job->done != NULL && job->ino != 0 && job->names.len <= NOTIFIER_NAMES_MAX);

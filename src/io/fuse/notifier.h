@@ -49,6 +49,8 @@ struct notifier_job {
 struct notifier *notifier_new(const struct mount *mount);
 /* Starts the process unless it runs. 0 or an errno. */
 int notifier_start(struct notifier *notifier);
+/* Both of the above, for mount->notifier. ECANCELED: the mount is severed. */
+int notifier_ensure(struct mount *mount);
 /* The process must have been started. */
 void notifier_run(struct notifier *notifier, struct notifier_job *job);
 /* Ends the process. All jobs are done at once, with ECANCELED. */

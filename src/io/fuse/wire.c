@@ -22,6 +22,7 @@
 #include "core/base/assert.h"
 #include "io/fuse/closing.h"
 #include "io/fuse/handles.h"
+#include "io/fuse/notifier.h"
 #include "io/fuse/private.h"
 #include "io/os/process.h"
 
@@ -349,10 +350,34 @@ void wire_attributes_changed_later(struct call *call)
     ask_later(call, -1, call_end);
 }
 
-/* What goes wrong shows at the next fsync. */
+struct dropping {
+    struct notifier_job job;
+    struct call *call;
+    void (*done)(struct call *call);
+};
+
+static void dropped(struct notifier_job *job)
+{
+    const struct dropping dropping = *OWNER(job, struct dropping, job);
+    free(OWNER(job, struct dropping, job));
+    if (dropping.job.error && dropping.job.error != ENOENT) /* the notifier is gone */
+        ask_later(dropping.call, 0, dropping.done);
+    else
+        dropping.done(dropping.call);
+}
+
+/* What goes wrong shows at the next fsync. A transaction's process is killed with its command, and
+ * has no successor that would answer the writes for which a thread waits: see notifier.h. */
 void wire_write_back(struct call *call, void (*flushed)(struct call *call))
 {
-    ask_later(call, 0, flushed);
+    if (!call->mount->options.transacts || notifier_ensure(call->mount) != 0) {
+        ask_later(call, 0, flushed);
+        return;
+    }
+    struct dropping *dropping = allocated(malloc(sizeof *dropping));
+    *dropping = (struct dropping){
+        {.task = NOTIFIER_DROP, .ino = call->request.op.ino, .done = dropped}, call, flushed};
+    notifier_run(call->mount->notifier, &dropping->job);
 }
 
 int wire_question(struct mount *mount, uint64_t ino, uint64_t question)
