@@ -23,6 +23,7 @@
 #include "admin/hint.h"
 #include "admin/mounts.h"
 #include "admin/snapshot.h"
+#include "admin/wait.h"
 #include "backup/rollback.h"
 #include "cli/cli.h"
 #include "cli/dir_path.h"
@@ -32,9 +33,11 @@
 #include "core/client/snapshots.h"
 #include "io/fuse/volume_attribute.h"
 #include "io/nofollow.h"
+#include "io/os/process.h"
 
 #define PLACE_MAX   (HOME_PATH_MAX + 300)
 #define VIEW_WAIT_S 60u /* programs on the mount would wait for a view change, too */
+#define UNMOUNT_MS  30000u
 
 struct restoring {
     const char *at;              /* as it was given */
@@ -48,6 +51,8 @@ struct restoring {
     const char *mount;                   /* where the volume is mounted as it is */
     struct entry_at source, destination; /* `from` and `path` */
     struct rollback rollback;
+    pid_t cleaner; /* see start_cleaner */
+    int lifeline;  /* it acts when this pipe is closed */
 };
 
 /* --- signals --- */
@@ -70,12 +75,54 @@ static void hear_signals(void)
 
 /* --- as it was --- */
 
-static void remove_mount_point(char *then)
+/* The mount's process may still be starting, or ending by itself. */
+static void remove_mount(struct restoring *r)
 {
-    rmdir(then);
-    *strrchr(then, '/') = 0;
-    rmdir(then);
-    then[0] = 0;
+    struct mount_entry entry;
+    for (struct wait wait = {.interval_ms = 100, .deadline_ms = UNMOUNT_MS}; wait_next(&wait);) {
+        if (mounts_find(r->home, r->then, &entry))
+            json_decref(mounts_stop(r->home, &entry, true));
+        if (rmdir(r->then) == 0 || errno != EBUSY)
+            break;
+    }
+    *strrchr(r->then, '/') = 0;
+    rmdir(r->then);
+    r->then[0] = 0;
+}
+
+/* Forks a process that removes the mount if this one is killed, even with its process group. */
+static bool start_cleaner(struct restoring *r)
+{
+    int ends[2];
+    char nothing;
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return false;
+    r->cleaner = fork();
+    if (r->cleaner == 0) {
+        process_isolate((struct streams){ends[0], PROCESS_NULL, PROCESS_NULL});
+        (void)signal(SIGPIPE, SIG_IGN);
+        if (chdir("/") == 0 && read(STDIN_FILENO, &nothing, 1) == 0)
+            remove_mount(r);
+        _exit(0);
+    }
+    close(ends[0]);
+    r->lifeline = ends[1];
+    if (r->cleaner < 0)
+        close(r->lifeline);
+    else
+        setpgid(r->cleaner, r->cleaner); /* it may not have run yet */
+    return r->cleaner > 0;
+}
+
+static void unmount_then(struct restoring *r)
+{
+    if (r->then[0])
+        remove_mount(r);
+    if (r->cleaner <= 0)
+        return;
+    kill(r->cleaner, SIGKILL);
+    (void)process_wait(r->cleaner);
+    close(r->lifeline);
 }
 
 /* The mount lies inside a directory with mode 0700, because a mount hides the mode of its mount
@@ -86,20 +133,10 @@ static int mount_then(struct restoring *r, struct mount_start *start)
     if (!mkdtemp(dir) || !realpath(dir, real))
         return complain("cannot make a directory in /tmp: %s", strerror(errno));
     snprintf(r->then, sizeof r->then, "%.4000s/then", real);
-    int code = mount_volume(start, r->then, true);
-    if (code != EXIT_DONE)
-        remove_mount_point(r->then);
-    return code;
-}
-
-static void unmount_then(struct restoring *r)
-{
-    struct mount_entry entry;
-    if (!r->then[0])
-        return;
-    if (mounts_find(r->home, r->then, &entry))
-        json_decref(mounts_stop(r->home, &entry, true));
-    remove_mount_point(r->then);
+    if (!start_cleaner(r))
+        return complain("cannot start a process: %s", strerror(errno));
+    start->death_signal = SIGTERM;
+    return mount_volume(start, r->then, true);
 }
 
 /* --- the copy --- */
@@ -318,6 +355,12 @@ static int name_copy(const struct restoring *r, struct entry_at draft)
     return EXIT_DONE;
 }
 
+/* In a directory that is closed to this user, none was begun. */
+static bool may_have_draft(const struct restoring *r)
+{
+    return exists(r->draft) || (errno != ENOENT && errno != EACCES);
+}
+
 static int put_copy(struct restoring *r)
 {
     const struct entry_at draft = {r->destination.dir, last_name(r->draft)};
@@ -328,7 +371,7 @@ static int put_copy(struct restoring *r)
     bool copied = rollback_check(&r->rollback, r->source, draft) &&
                   rollback_run(&r->rollback, r->source, draft);
     int code = copied ? name_copy(r, draft) : say_failure(r, "Nothing was restored");
-    if (code != EXIT_DONE && !rollback_remove(&r->rollback, draft))
+    if (code != EXIT_DONE && !rollback_remove(&r->rollback, draft) && may_have_draft(r))
         complain("the unfinished copy %s could not be removed; remove it", r->draft);
     return code == EXIT_DONE ? say_lost_metadata(r) : code;
 }

@@ -180,6 +180,20 @@ class Rollback(volume.Case):
         as_user('chmod -R u+w a; echo newer > a/file; mkdir a/b; touch a/b/c; chmod -R a-w a; "$0" restore "$1" --at then --overwrite')
         self.assertEqual(tree(self.dir), expected)
 
+    def test_denied_copy_leaves_no_draft(self):
+        program = shutil.copy(volume.BINARY, self.top)
+        os.chmod(self.top, 0o755)
+        write(f'{self.dir}/file', b'then')
+        self.snapshot()
+        os.rename(self.dir, f'{self.dir}.old')
+        os.mkdir(self.dir)
+        for mode in 0o755, 0o700:
+            os.chmod(self.dir, mode)
+            done = subprocess.run([program, 'restore', f'{self.dir}/file', '--at', 'then'], user=1234, group=1234, extra_groups=[],
+                                  capture_output=True, text=True, timeout=volume.TIMEOUT, check=False)
+            self.assertEqual((done.returncode, os.listdir(self.dir)), (1, []), done.stderr)
+            self.assertNotIn('unfinished', done.stderr)
+
     def test_owner_that_cannot_be_restored(self):
         os.mknod(f'{self.dir}/theirs')
         os.chown(f'{self.dir}/theirs', 1234, 1234)
