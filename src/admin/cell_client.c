@@ -247,6 +247,20 @@ static json_t *ask_others(const struct cell_home *home, json_t *request,
     return ask_far(home, request, work);
 }
 
+/* A node's machine has the administrator role only through its own node. */
+static json_t *blame_stopped_node(const struct cell_home *home, json_t *answer)
+{
+    if (refusal_code(answer) != ERR_PERM ||
+        !strstr(answer_text(answer, "error"), "needs the administrator role"))
+        return answer;
+    json_decref(answer);
+    return refusal_new(ERR_PERM,
+                       "the node of this home is not running, and the home has the administrator "
+                       "role only while it runs. Run the command on a running node, or start this "
+                       "one with: pactfs up %s",
+                       shell_word(home->path));
+}
+
 static json_t *ask_nearest(const struct cell_home *home, json_t *request,
                            const struct cell_work *work)
 {
@@ -264,7 +278,8 @@ static json_t *ask_nearest(const struct cell_home *home, json_t *request,
         json_decref(request);
         return cell_not_running(home);
     }
-    return ask_others(home, request, work);
+    json_t *answer = ask_others(home, request, work);
+    return home->file.node ? blame_stopped_node(home, answer) : answer;
 }
 
 static json_t *too_old(const json_t *request, const struct request_spec *spec)

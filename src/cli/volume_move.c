@@ -181,21 +181,46 @@ static int print_outcome(const struct watch *watch, const json_t *volume, bool c
     return code;
 }
 
-/* A state transfer from or to a node of the previous release omits them. */
-static bool may_lose_versions(const struct cell_home *home, const json_t *volume)
+static bool has_unknown_version(const json_t *answer)
+{
+    const json_t *nodes = json_object_get(answer, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (strcmp(answer_text(json_array_get(nodes, i), "version"), "unknown") == 0)
+            return true;
+    return false;
+}
+
+/* A node that has just joined registers its version a moment later. */
+static json_t *nodes_with_versions(const struct cell_home *home)
+{
+    json_t *answer = NULL;
+    for (struct wait wait = {.interval_ms = 100, .deadline_ms = CELL_ASK_MS};
+         (!answer || has_unknown_version(answer)) && wait_next(&wait);) {
+        if (wait_announce(&wait, 1000))
+            (void)complain("waiting for a new node to report its version");
+        json_decref(answer);
+        answer = cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
+    }
+    return answer;
+}
+
+/* A state transfer from or to a node of the previous release omits them. NULL: they follow. */
+static const char *why_versions_may_be_lost(const struct cell_home *home, const json_t *volume)
 {
     struct contract contract;
     struct store_error why;
     if (!volume_contract(volume, &contract) || contract.versions == VERSIONS_NONE ||
         contract_offers(&contract, FEATURE_MOVE, "", &why) != OK || json_object_get(volume, "move"))
-        return false;
-    json_auto_t *answer = cell_ask(home, cell_request("nodes", NULL, NULL), CELL_ASK_MS);
+        return NULL;
+    json_auto_t *answer = nodes_with_versions(home);
+    if (!answer_ok(answer) || has_unknown_version(answer))
+        return "the version of some node is not known (see: pactfs node list)";
     const json_t *nodes = json_object_get(answer, "nodes");
     for (size_t i = 0; i < json_array_size(nodes); i++)
         if (!wire_has((uint32_t)answer_number(json_array_get(nodes, i), "wire_version"),
                       WIRE_FEATURE_COPIED_VERSIONS))
-            return true;
-    return !answer_ok(answer);
+            return "not all nodes are upgraded";
+    return NULL;
 }
 
 /* Sends `request`, which it consumes, and waits for the end of the move. */
@@ -208,11 +233,12 @@ static int relocate(const struct arguments *arguments, const struct cell_home *h
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), REQUEST_MS);
     const json_t *move = json_object_get(answer, "move");
     if (dry_run(arguments))
-        return dry_run_report(
-            arguments, answer, "%s the replica on %s to %s%s", cancels ? "stop moving" : "move",
-            answer_text(move, "from"), answer_text(move, "to"),
-            cancels || !may_lose_versions(home, volume) ? ""
-                                                        : "; old versions of files may not follow");
+        return dry_run_report(arguments, answer, "%s the replica on %s to %s%s",
+                              cancels ? "stop moving" : "move", answer_text(move, "from"),
+                              answer_text(move, "to"),
+                              cancels || !why_versions_may_be_lost(home, volume)
+                                  ? ""
+                                  : "; old versions of files may not follow");
     if (!answer_ok(answer))
         return print_answer(answer);
     struct watch watch = {.home = home,
@@ -336,11 +362,11 @@ static int hand_over(const struct arguments *arguments, const struct cell_home *
 static bool accepts_loss(const struct arguments *arguments, const struct cell_home *home,
                          const json_t *volume)
 {
-    return !may_lose_versions(home, volume) ||
-           confirmed(arguments,
-                     "not all nodes are upgraded, so the new replica of '%s' gets its files and "
-                     "snapshots, but may lack old versions of files",
-                     answer_text(volume, "name"));
+    const char *why = why_versions_may_be_lost(home, volume);
+    return !why || confirmed(arguments,
+                             "%s, so the new replica of '%s' gets its files and "
+                             "snapshots, but may lack old versions of files",
+                             why, answer_text(volume, "name"));
 }
 
 /* The new replica is a copy of the primary's, and the one that goes may be the last with them. */

@@ -146,6 +146,22 @@ class Moves(Mounting):
         self.wait_for('five nodes', lambda: self.ready() == 5)
         return self.start('volume', 'move', name, 'epsilon')
 
+    def test_node_that_has_just_joined(self):
+        """Its version is not known until it has started, and it is no old node for that."""
+        self.create('work', 'versions=write(7d)')
+        late = cell.Node(self.top, 'late')
+        self.nodes.append(late)
+        self.pactfs('join', self.invite(), late.home, '--listen', late.address, *late.naming, '--no-start')
+        self.wait_for('gamma knows of it', lambda: len(self.good(self.gamma, 'nodes')['nodes']) == 5)
+        move = self.start('volume', 'move', 'work', 'delta')
+        self.assertIn('report its version', move.stdout.readline())
+        late.start()
+        self.assertNotIn('upgraded', self.finish(move))
+
+    def test_stopped_node_cannot_leave(self):
+        self.delta.end(signal.SIGTERM)
+        self.assertIn('pactfs up', self.pactfs('leave', '--yes', '--home', self.delta.home, code=1, says='is not running'))
+
     @unittest.skipUnless(SOAK, 'needs PACTFS_SOAK=1')
     def test_new_node(self):
         self.create('work')
