@@ -771,6 +771,16 @@ static bool lacks_grant(const struct place *place)
     return place->of_cell && own_grants_refuse(place->home, place->volume, NEED_WHOLE_VOLUME);
 }
 
+static void warn_of_snapshots(struct making *m, const char *why)
+{
+    json_t *snapshots = NULL;
+    if (snapshots_of_source(&m->source, &snapshots) != OK || json_array_size(snapshots))
+        (void)complain("warning: the backup omits the volume's snapshots: %s. Back up each one "
+                       "with --at NAME, to a target of its own; --no-snapshots ends this warning",
+                       why);
+    json_decref(snapshots);
+}
+
 /* Without --snapshots, they are left out where they are not possible. */
 static bool refuses_snapshots(struct making *m)
 {
@@ -779,7 +789,10 @@ static bool refuses_snapshots(struct making *m)
                             "between two snapshots"
                       : source_is_bound(&m->source) ? "this machine may not read all of the volume"
                                                     : NULL;
-    m->with_snapshots &= !why || option_given(m->arguments, "--snapshots");
+    if (m->with_snapshots && why && !option_given(m->arguments, "--snapshots")) {
+        warn_of_snapshots(m, why);
+        m->with_snapshots = false;
+    }
     if (m->with_snapshots && why)
         complain("--snapshots is not possible: %s. Back up each snapshot with --at NAME, to a "
                  "target of its own",

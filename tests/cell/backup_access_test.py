@@ -115,6 +115,15 @@ class Access(Mounting):
         self.pactfs('snapshot', 'set', 'v', '--mkdir', 'anywhere', '--home', self.home)
         os.rmdir(f'{here}/d/.snapshots/then')
 
+    def test_omitted_snapshots_are_reported(self):
+        self.good(self.nodes[0], 'volume-create', name='v', contract='preset = edge\n')
+        write(f'{self.mount(self.nodes[0]).where}/file', b'then')
+        backup = ('backup', 'create', 'v', self.target, '--home', self.home)
+        self.assertNotIn('snapshots', self.pactfs(*backup))
+        self.pactfs('snapshot', 'create', 'v', 'then', '--home', self.home)
+        self.assertIn("omits the volume's snapshots", self.pactfs(*backup))
+        self.assertNotIn('snapshots', self.pactfs(*backup, '--no-snapshots'))
+
     def test_replicas_that_answer_alone(self):
         """Their timestamps cannot be compared, so a backup relies only on those of the same replica."""
         self.good(self.nodes[0], 'volume-create', name='v', contract='preset = edge\n')
