@@ -208,8 +208,11 @@ static void expect_previous(struct machine *m, const char *name, uint32_t count)
     assert_int_equal(ask_once(m, op, &file), OK);
     assert_int_equal(file.size, count * PIECE);
     for (uint32_t i = 0; i < count; i++) {
-        op = (struct fs_op){
-            .code = FS_READ, .ino = file.ino, .txn = op.txn, .offset = (uint64_t)i * PIECE, .length = PIECE};
+        op = (struct fs_op){.code = FS_READ,
+                            .ino = file.ino,
+                            .txn = op.txn,
+                            .offset = (uint64_t)i * PIECE,
+                            .length = PIECE};
         assert_int_equal(ask_once(m, op, &unused), OK);
         memset(piece, (int)i + 1, PIECE);
         assert_memory_equal(machine_buffer, piece, PIECE);
