@@ -43,6 +43,18 @@ while not pages[1]:
     time.sleep(1e-5)  # lint: sleep-ok it paces the stores, and waits for nothing
 sys.exit(pages[0] != stores % 256)
 '''
+# Python does not repeat a stat after EINTR.
+HANDLER = '''
+import os, resource, signal, sys
+resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+for number in (signal.SIGCHLD, signal.SIGALRM, signal.SIGWINCH, signal.SIGHUP, signal.SIGUSR1, signal.SIGINT, signal.SIGTERM):
+    signal.signal(number, lambda *_: None)
+input('open\\n')
+try:
+    os.stat(sys.argv[1])
+except InterruptedError:
+    sys.exit(4)
+'''
 WAITER = '''
 import fcntl, os, sys
 path = sys.argv[1]
@@ -106,6 +118,37 @@ class Calls(site.Case):
         self.assertEqual([site.read(f'{here}/{name}') for name in ('sent', 'queued')], [b'once'] * 2)
         for number in range(len(crowd)):
             self.assertIn(text_of(f'{here}/{number}'), ('once\n', '') if number % 30 else ('once\n',))
+
+    def signal_waiting_programs(self, paths):
+        """Returns those that got harmless signals, once the mount has ended the others, which were signalled later."""
+        ends = {signal.SIGINT: 4, signal.SIGTERM: 4, signal.SIGABRT: -signal.SIGABRT, signal.SIGKILL: -signal.SIGKILL}
+        numbers = [signal.SIGCHLD, signal.SIGALRM, signal.SIGWINCH, signal.SIGHUP, signal.SIGUSR1, *ends]
+        programs = [self.ready(sys.executable, '-c', HANDLER, paths(number)) for number in numbers]
+        self.block(*programs)
+        for program, number in zip(programs, numbers):
+            program.send_signal(number)
+        spared, ended = programs[:-len(ends)], programs[-len(ends):]
+        self.assertEqual([program.wait(PATIENCE_S) for program in ended], list(ends.values()))
+        killed = spared.pop()
+        self.assertIsNone(killed.poll())
+        killed.kill()  # Linux sends no second interrupt
+        killed.wait(PATIENCE_S)
+        return spared
+
+    def test_harmless_signals_fail_no_call(self):
+        here, other = self.volume('cache=write-through+invalidate'), self.node.mount('v')
+        for number in range(32):
+            os.makedirs(f'{other}/{number}/there')
+        folders = [os.open(f'{here}/{number}', os.O_PATH) for number in range(32)]
+        for folder in folders:
+            self.addCleanup(os.close, folder)
+        crowd = [self.ready('sh', '-c', f'exec 3>>{here}/file{number}; echo; read go; echo once >&3') for number in range(300)]
+        self.node.pause()
+        spared = self.signal_waiting_programs(lambda number: f'/proc/{os.getpid()}/fd/{folders[number]}/there')
+        self.block(*crowd)  # so later requests wait in the backlog
+        spared += self.signal_waiting_programs(lambda number: f'{here}/{number}/there')
+        self.node.resume()
+        self.assertEqual({program.wait(PATIENCE_S) for program in spared + crowd}, {0})
 
     def test_killed_while_only_reads_are_answered(self):
         others = [self.machine(name) for name in ('second', 'third')]

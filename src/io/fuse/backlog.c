@@ -10,7 +10,6 @@
  */
 #include "io/fuse/backlog.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <sys/uio.h>
 
@@ -72,13 +71,12 @@ static void forget(struct mount *mount, struct parked *parked)
     free(parked);
 }
 
-/* BL1. But an FSYNC can be the end of a write(2) that has happened. */
-static void cancel(struct mount *mount, struct parked *parked, bool stalled)
+/* BL1 */
+static void cancel(struct mount *mount, struct parked *parked)
 {
     INVARIANT(parked->interrupted_ns != 0);
     const struct fuse_in_header *in = header_of(parked->buffer);
-    const bool cancels = in->opcode != FUSE_FSYNC && (stalled || caller_is_told_to_end(in->pid));
-    const int number = cancels ? EINTR : interrupt_verdict(in->pid, parked->interrupted_ns);
+    const int number = interrupt_unbegun(in->opcode, in->pid, parked->interrupted_ns);
     if (!number)
         return;
     struct fuse_out_header out = {.len = sizeof out, .error = -number, .unique = in->unique};
@@ -94,7 +92,7 @@ bool backlog_interrupt(struct mount *mount, uint64_t unique)
     if (!parked)
         return false;
     parked->interrupted_ns = uv_hrtime();
-    cancel(mount, parked, mount->options.stalled(mount->options.ctx));
+    cancel(mount, parked);
     return true;
 }
 
@@ -132,7 +130,7 @@ bool backlog_advance(struct mount *mount, bool stalled)
     for (struct parked *parked; (parked = next);) {
         next = TAILQ_NEXT(parked, link);
         if (parked->interrupted_ns)
-            cancel(mount, parked, stalled);
+            cancel(mount, parked);
     }
     backlog->open = !TAILQ_EMPTY(&backlog->requests) || (stalled && !agent_ready(mount->agent));
     agent_on_ready(mount->agent, backlog->open ? interrupts_wake : NULL, mount);

@@ -4,11 +4,13 @@
  */
 #include "io/fuse/callers.h"
 
+#include <fcntl.h>
 #include <linux/capability.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -25,6 +27,7 @@
 #define STAT_PENDING        31u
 #define THREAD_SIGNALED     0x400u /* in STAT_FLAGS */
 #define RECENT_NS           UINT64_C(50000000)
+#define SIGNAL_BIT(number)  (UINT64_C(1) << ((number)-1))
 
 /* A /proc of another PID namespace shows other processes under the same numbers. */
 static bool proc_is_ours(void)
@@ -87,20 +90,34 @@ bool caller_kin(uint32_t who, struct caller_kin *out)
     return found;
 }
 
+/* With AT_STATX_DONT_SYNC the kernel does not ask this mount, which could not answer. */
+bool descriptor_leads_to(const struct mount *mount, int folder, const char *name, uint64_t ino)
+{
+    struct statx file;
+    return statx(folder, name, AT_STATX_DONT_SYNC, STATX_INO, &file) == 0 && file.stx_ino == ino &&
+           file.stx_dev_major == mount->major && file.stx_dev_minor == mount->minor;
+}
+
 static uint64_t signal_set(const char *status, const char *label)
 {
     const char *at = status ? strstr(status, label) : NULL;
     return at ? strtoull(at + strlen(label), NULL, 16) : 0;
 }
 
+/* Linux leaves a signal that dumps core pending, instead of turning it into SIGKILL. */
 bool caller_is_told_to_end(uint32_t who)
 {
-    const uint64_t ending = (1u << SIGINT | 1u << SIGTERM | 1u << SIGHUP | 1u << SIGQUIT) >> 1;
+    const uint64_t asking = SIGNAL_BIT(SIGINT) | SIGNAL_BIT(SIGTERM);
+    const uint64_t fatal = SIGNAL_BIT(SIGKILL) | SIGNAL_BIT(SIGQUIT) | SIGNAL_BIT(SIGABRT) |
+                           SIGNAL_BIT(SIGSEGV) | SIGNAL_BIT(SIGBUS) | SIGNAL_BIT(SIGILL) |
+                           SIGNAL_BIT(SIGFPE) | SIGNAL_BIT(SIGTRAP) | SIGNAL_BIT(SIGSYS) |
+                           SIGNAL_BIT(SIGXCPU) | SIGNAL_BIT(SIGXFSZ);
     char *status = read_thread(who, "status");
     const uint64_t pending = signal_set(status, "\nSigPnd:") | signal_set(status, "\nShdPnd:");
-    const uint64_t blocked = signal_set(status, "\nSigBlk:");
+    const uint64_t unheard = signal_set(status, "\nSigBlk:") | signal_set(status, "\nSigIgn:");
+    const uint64_t handled = signal_set(status, "\nSigCgt:");
     free(status);
-    return (pending & ~blocked & ending) != 0;
+    return (pending & ~unheard & (asking | (fatal & ~handled))) != 0;
 }
 
 enum caller_place caller_place(uint32_t who, const char *const *functions)

@@ -37,7 +37,7 @@ enum caller_fate { CALLER_HIDDEN, CALLER_LIVES, CALLER_KILLED };
 bool caller_is_hidden(uint32_t who);
 /* KILLED: a fatal signal is pending or delivered, so the program will never see a reply. */
 enum caller_fate caller_fate(uint32_t who);
-/* Is SIGINT, SIGTERM, SIGHUP or SIGQUIT pending, and not blocked? */
+/* Is a signal pending that ends the program, or that asks it to end: SIGINT or SIGTERM? */
 bool caller_is_told_to_end(uint32_t who);
 /* Is it known to have none of these capabilities, which are bits 1 << CAP_*? */
 bool caller_lacks(uint32_t who, uint32_t capabilities);
@@ -59,6 +59,9 @@ void callers_init(struct mount *mount, const struct fuse_init_in *in, struct fus
 
 /* By the name of its program. False also if it is hidden. */
 bool caller_runs(uint32_t who, const char *program);
+
+/* Is the entry `name` of `folder`, an open /proc/PID/fd, this file of the mount? */
+bool descriptor_leads_to(const struct mount *mount, int folder, const char *name, uint64_t ino);
 
 struct caller_kin {
     uint32_t process, parent; /* parent 0: it has none */

@@ -5,8 +5,8 @@
  * Invariants
  *   IM1  A request is read into a slot of the ledger, as resume.c requires (RS1, RS2).
  *   IM2  The ledger is recovered before the first reply, which would pass for the dead process's.
- *   IM3  An interrupt cancels a *fresh* request, which no process has begun, as in the backlog. Any
- *        other is answered by the rules of interrupts.c, IN2 and IN3.
+ *   IM3  A *fresh* request, which no process has begun, is cancelled as in the backlog. Any other
+ *        is answered by the rules of interrupts.c, IN2 and IN3.
  *   IM4  A request that may have taken a lock, or that releases something, is *owed* after its
  *        reply: mount_resume still executes it.
  *   IM5  The root shows its last attributes and free space, as in any outage: umount(8) asks first.
@@ -142,14 +142,13 @@ static bool must_run(const struct waiting *waiting)
     }
 }
 
-/* IM3. The errno of its reply, or 0 if it waits. No interrupt comes for a killed program's FLUSH,
- * and an FSYNC can be the end of a write(2) that has happened. */
+/* IM3. The errno of its reply, or 0 if it waits. No interrupt comes for a killed program's FLUSH. */
 static int verdict(const struct waiting *waiting)
 {
     if (waiting->owed || (!waiting->interrupted_ns && waiting->opcode != FUSE_FLUSH))
         return 0;
-    if (waiting->fresh && !must_run(waiting) && waiting->opcode != FUSE_FSYNC)
-        return EINTR;
+    if (waiting->fresh && !must_run(waiting))
+        return interrupt_unbegun(waiting->opcode, waiting->who, waiting->interrupted_ns);
     return interrupt_verdict(waiting->who, waiting->interrupted_ns);
 }
 

@@ -10,7 +10,8 @@
  *   IN3  A hidden caller (callers.h) may have been killed. It waits for HIDDEN_NS, then gets EIO,
  *        which promises nothing and makes no runtime repeat the call.
  *   IN4  A call that was answered early goes on, and ends without a second reply.
- *   IN5  While the volume answers other calls, only a signal to terminate gives EINTR.
+ *   IN5  Programs expect no EINTR from a disk. So only a signal to terminate gives it, also in an
+ *        outage. The exception is a wait for a lock, which any signal ends, as on a local disk.
  */
 #include "io/fuse/interrupts.h"
 
@@ -41,6 +42,20 @@ int interrupt_verdict(uint32_t who, uint64_t interrupted_ns)
     return fate == CALLER_HIDDEN && overdue ? EIO : 0; /* IN3 */
 }
 
+int interrupt_unbegun(uint32_t opcode, uint32_t who, uint64_t interrupted_ns)
+{
+    /* An FSYNC can be the end of a write(2) that has happened. */
+    if (opcode != FUSE_FSYNC && (opcode == FUSE_SETLKW || caller_is_told_to_end(who)))
+        return EINTR; /* IN1, IN5 */
+    return interrupt_verdict(who, interrupted_ns);
+}
+
+/* IN1, IN5 */
+static bool may_be_cancelled(const struct call *call)
+{
+    return call->interrupted && call_only_reads(call) && caller_is_told_to_end(call->who);
+}
+
 static void answer_early(struct call *call, int number)
 {
     INVARIANT(!call->answered); /* IN4 */
@@ -69,9 +84,10 @@ static void examine(struct call *call)
         wire_answer_attr(call, &mount->root);
     } else if (call->in_outage == OUTAGE_SUCCEEDS) {
         answer_early(call, 0);
-    } else if (call->interrupted && call_only_reads(call)) {
-        answer_early(call, EINTR);      /* IN1 */
-    } else if (mount->options.shared) { /* else the kernel would cache the old state for ever */
+    } else if (may_be_cancelled(call)) {
+        answer_early(call, EINTR);
+    } else if (mount->options.shared || (call->interrupted && call_only_reads(call))) {
+        /* After an abandoned change of a local volume the kernel would keep the old state. */
         const int number = interrupt_verdict(call->who, call->interrupted_ns);
         if (number)
             answer_early(call, number);
@@ -99,8 +115,8 @@ static void examine_overdue(struct call *call)
         answer_early(call, number);
     else if (call->in_outage != OUTAGE_WAITS && waited > SPARED_NS)
         examine(call);
-    else if (call->interrupted && call_only_reads(call) && caller_is_told_to_end(call->who))
-        answer_early(call, EINTR); /* IN5 */
+    else if (may_be_cancelled(call))
+        answer_early(call, EINTR);
 }
 
 static void examine_all(uv_timer_t *timer)
@@ -146,7 +162,7 @@ void interrupt_request(struct mount *mount, uint64_t unique)
     if (mount->options.stalled(mount->options.ctx))
         examine(call);
     interrupts_watch(mount);
-    if (call->request.op.code == FS_LOCK)
+    if (call->request.op.code == FS_LOCK && call->opcode == FUSE_SETLKW) /* IN5 */
         agent_cancel(mount->agent, &call->request); /* the call may have ended then */
 }
 

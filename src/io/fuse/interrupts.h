@@ -28,6 +28,8 @@ void interrupts_wake(void *mount);
 
 /* The errno for an interrupted request that cannot be taken back, or 0 if it has to wait. */
 int interrupt_verdict(uint32_t who, uint64_t interrupted_ns);
+/* The same for one that no process has begun to execute. */
+int interrupt_unbegun(uint32_t opcode, uint32_t who, uint64_t interrupted_ns);
 /* True if the call changes nothing, and is not part of a system call that has changed something. */
 bool call_only_reads(const struct call *call);
 

@@ -217,7 +217,7 @@ static struct call *locking(fuse_req_t req, const struct lock *lock, uint32_t fl
 static void reply_lock(struct call *call)
 {
     enum err err = call->request.err;
-    bool stopped = err == ERR_HELD && call->interrupted;
+    bool stopped = err == ERR_HELD && call->interrupted && call->opcode == FUSE_SETLKW;
     fuse_reply_err(call->req, stopped ? EINTR : err_errno(err));
     call_end(call);
 }
