@@ -299,6 +299,17 @@ class Closes(Mounting):
             self.assertNotIn('number', json.loads(self.pactfs('list', path, '--json'))['versions'][0])
         self.assertEqual(self.versions(path), [(4, 3, b'open'), (3, 2, b''), (2, 1, b'two\n2\n'), (1, 0, b'one\n')])
 
+    def test_quick_saves(self):
+        """Each overwrites the last in place, and several are on their way to the primary at once."""
+        self.cell_of(3)
+        path = os.path.join(self.twins('q', 'share = unix')[0], 'file')
+        saves = [b'save %02d' % number for number in range(30)]
+        for text in saves:
+            fd = os.open(path, os.O_WRONLY | os.O_CREAT)
+            os.write(fd, text)
+            os.close(fd)
+        self.assertEqual([text for _, _, text in self.versions(path)], saves[::-1])
+
     def test_all(self):
         self.cell_of(3)
         self.sessions()

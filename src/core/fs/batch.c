@@ -4,6 +4,7 @@
  */
 #include "core/fs/batch.h"
 
+#include "core/fs/closed.h"
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
 
@@ -25,7 +26,7 @@ enum fs_batch fs_batch_of(const struct fs_op *op, const struct fs_result *result
     case FS_WRITE:
         return adds_if(!(op->flags & FS_WRITE_CHANGES));
     case FS_SETATTR:
-        return adds_if(!(op->set & FS_SET_SIZE));
+        return adds_if(!(op->set & (FS_SET_SIZE | FS_SET_CLOSED)));
     case FS_SETXATTR:
         return adds_if(!quota_is_attribute(op->name));
     case FS_RENAME:

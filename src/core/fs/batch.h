@@ -3,7 +3,8 @@
  * batch.h: which changes may be committed together, as one record.
  *
  * The trash and the versions of a file are differences between records. So a batch never removes
- * what it has made: it either only adds, or only removes.
+ * what it has made: it either only adds, or only removes. And a close that makes a version
+ * has a record of its own, which no later write shares.
  */
 #ifndef PACTFS_FS_BATCH_H
 #define PACTFS_FS_BATCH_H

@@ -5,10 +5,8 @@
 #include "io/fuse/lock_fence.h"
 
 #include <dirent.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 
 #include "io/fuse/private.h"
 
@@ -17,17 +15,13 @@
 static bool has_open(const struct mount *mount, uint32_t pid, uint64_t ino)
 {
     char path[32];
-    struct statx file;
     bool found = false;
     (void)snprintf(path, sizeof path, "/proc/%u/fd", pid);
     DIR *folder = opendir(path);
     if (!folder)
         return false;
-    /* With AT_STATX_DONT_SYNC the kernel does not ask this mount, which could not answer. */
     for (const struct dirent *entry; !found && (entry = readdir(folder));)
-        found = statx(dirfd(folder), entry->d_name, AT_STATX_DONT_SYNC, STATX_INO, &file) == 0 &&
-                file.stx_ino == ino && file.stx_dev_major == mount->major &&
-                file.stx_dev_minor == mount->minor;
+        found = descriptor_leads_to(mount, dirfd(folder), entry->d_name, ino);
     closedir(folder);
     return found;
 }

@@ -147,7 +147,6 @@ struct mount {
     struct opened_files opened;
     struct hash_table executions; /* see programs.c */
     struct own_versions versions;
-    unsigned long id; /* of the mount, in the kernel's table; 0: not known */
     struct awake awake;
     uint32_t handles; /* not yet closed */
     uint64_t now_ns;  /* uv_hrtime when the last request came or ended */

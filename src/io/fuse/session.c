@@ -19,7 +19,6 @@
  * by each close. With share = transaction close(2) must report the commit, so a hidden caller
  * may not write.
  */
-#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -33,63 +32,36 @@
 #include "io/fuse/fetching.h"
 #include "io/fuse/private.h"
 #include "io/fuse/restricted.h"
-#include "io/os/mountinfo.h"
+#include "io/whole_file.h"
 
 #define DESCRIPTORS_MOST 512u /* of a process, that are looked at when it closes one */
 #define TRIES            8    /* to open a file whose editions end */
 
 /* --- who has it open otherwise --- */
 
-static bool mounts_us(struct mount *mount, uint32_t pid, unsigned long id)
+static bool is_for_writing(uint32_t pid, const char *descriptor)
 {
-    struct mount_table table;
-    bool ours = false;
-    if (id == mount->id)
-        return true;
-    mount_table_open(&table, pid);
-    for (struct mount_entry entry; !ours && mount_table_next(&table, &entry);)
-        ours = entry.id == id && entry.major == mount->major && entry.minor == mount->minor;
-    mount_table_close(&table);
-    if (ours)
-        mount->id = id;
-    return ours;
-}
-
-/* What follows the word in the line, if that begins with it. */
-static void take_number(const char *line, const char *word, int base, unsigned long *number)
-{
-    if (strncmp(line, word, strlen(word)) == 0)
-        *number = strtoul(line + strlen(word), NULL, base);
-}
-
-/* A descriptor of a process, by its entry in fdinfo. */
-static bool writes_to(struct mount *mount, uint32_t pid, const char *descriptor, uint64_t ino)
-{
-    char path[320], line[128];
-    unsigned long flags = 0, id = 0, number = 0;
+    char path[320];
     snprintf(path, sizeof path, "/proc/%u/fdinfo/%s", pid, descriptor);
-    FILE *info = fopen(path, "re");
-    while (info && fgets(line, sizeof line, info)) {
-        take_number(line, "flags:", 8, &flags);
-        take_number(line, "mnt_id:", 10, &id);
-        take_number(line, "ino:", 10, &number);
-    }
-    if (info)
-        fclose(info);
-    return number == ino && (flags & O_ACCMODE) != O_RDONLY && mounts_us(mount, pid, id);
+    char *info = whole_file_read(path, NULL);
+    const char *flags = info ? strstr(info, "\nflags:") : NULL;
+    const bool writes =
+        flags && (strtoul(flags + strlen("\nflags:"), NULL, 8) & O_ACCMODE) != O_RDONLY;
+    free(info);
+    return writes;
 }
 
-static bool has_open(struct mount *mount, uint32_t pid, uint64_t ino)
+static bool has_open(const struct mount *mount, uint32_t pid, uint64_t ino)
 {
     char path[64];
     struct dirent *entry;
     bool found = false;
     uint32_t left = DESCRIPTORS_MOST;
-    snprintf(path, sizeof path, "/proc/%u/fdinfo", pid);
+    snprintf(path, sizeof path, "/proc/%u/fd", pid);
     DIR *dir = pid ? opendir(path) : NULL;
     while (dir && !found && left-- && (entry = readdir(dir)))
-        found =
-            isdigit((unsigned char)entry->d_name[0]) && writes_to(mount, pid, entry->d_name, ino);
+        found = descriptor_leads_to(mount, dirfd(dir), entry->d_name, ino) &&
+                is_for_writing(pid, entry->d_name);
     if (dir)
         closedir(dir);
     return found;
