@@ -364,6 +364,7 @@ static void say_rest(struct speaker *s, const struct contract *c)
            "can be recorded and checked: pactfs record, pactfs check.");
     say(s, "It assumes that disks and kernels honour fdatasync, and that clock rates differ by a "
            "tenth at most.");
+    say(s, EXPLAIN_STOPPED_CLOCKS);
 }
 
 /* --- now --- */

@@ -10,6 +10,12 @@
 
 #define SENTENCE_MAX 512u
 
+/* Of every scheme whose primary reads under a lease. */
+#define EXPLAIN_STOPPED_CLOCKS                                                                     \
+    "A paused virtual machine's clocks can stand still. When it resumes, a primary or client in "  \
+    "it can serve stale reads until its lease has run out by its own clock. Stop the node before " \
+    "you pause its machine."
+
 struct speaker {
     void (*say)(void *ctx, enum explain_topic topic, const char *sentence);
     void *ctx;

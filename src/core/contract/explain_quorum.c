@@ -156,6 +156,7 @@ static void say_proof(struct speaker *s)
     say(s, "Experimental: real networks and disks of several machines.");
     say(s, "Histories of real programs can be recorded and checked: pactfs record, pactfs check.");
     say(s, "It assumes that disks and kernels honour fdatasync.");
+    say(s, EXPLAIN_STOPPED_CLOCKS);
 }
 
 static void say_now(struct speaker *s, const struct explain_state *state)

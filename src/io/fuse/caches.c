@@ -18,6 +18,7 @@
 #include "io/fuse/notifier.h"
 #include "io/fuse/private.h"
 #include "io/fuse/saved_names.h"
+#include "io/os/clock.h"
 #include "io/whole_file.h"
 
 #define MS           UINT64_C(1000000)
@@ -347,9 +348,16 @@ void mount_cache_pages(struct mount *mount, bool on)
     mount->env->ops->log(mount->env, line);
 }
 
+static uint64_t kernel_clock(const struct kernel_cache *cache)
+{
+    (void)cache;
+    return monotonic_ns();
+}
+
 void caches_init(struct mount *mount)
 {
     static const struct kernel_ops ops = {
+        .clock_ns = kernel_clock,
         .invalidate = invalidate,
         .start_batch = start_batch,
         .start_job = start_job,
@@ -379,8 +387,9 @@ void caches_init(struct mount *mount)
 
 void caches_inherit(struct mount *mount, uint64_t until_ns)
 {
-    kernel_inherit(&mount->cache,
-                   until_ns ? until_ns : mount->env->ops->mono_ns(mount->env) + INHERITED_MS * MS);
+    const uint64_t now = mount->env->ops->mono_ns(mount->env);
+    const uint64_t left = !until_ns ? INHERITED_MS * MS : until_ns > now ? until_ns - now : 0;
+    kernel_inherit(&mount->cache, monotonic_ns() + left);
     saved_names_restore(mount);
 }
 

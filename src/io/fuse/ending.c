@@ -143,6 +143,7 @@ static void try_free(struct mount *mount)
     uv_close((uv_handle_t *)&mount->deadline, handle_closed);
     uv_close((uv_handle_t *)&mount->interrupts, handle_closed);
     uv_close((uv_handle_t *)&mount->job_fence.timer, handle_closed);
+    waking_close(&mount->waking, handle_closed);
     awake_close(&mount->awake, handle_closed);
 }
 

@@ -142,7 +142,7 @@ static bool must_run(const struct waiting *waiting)
     }
 }
 
-/* IM3. The errno of its reply, or 0 if it waits. No interrupt comes for a killed program's FLUSH. */
+/* IM3. The errno of its reply, or 0 if it waits. A killed program's FLUSH gets no interrupt. */
 static int verdict(const struct waiting *waiting)
 {
     if (waiting->owed || (!waiting->interrupted_ns && waiting->opcode != FUSE_FLUSH))

@@ -488,6 +488,14 @@ void mount_destroy_sessions(struct mount *mount)
     mount->session = mount->mounter = NULL;
 }
 
+/* The kernel's timeouts have stood still, and the leases behind them have not. */
+static void woke(struct waking *waking)
+{
+    struct mount *mount = OWNER(waking, struct mount, waking);
+    if (mount->options.shared && !mount->severed)
+        mount_recall_all(mount);
+}
+
 static void start_handles(struct mount *mount)
 {
     int problem = uv_poll_init(mount->loop, &mount->poll, mount->fd);
@@ -505,7 +513,9 @@ static void start_handles(struct mount *mount)
         awake_watch(&mount->awake);
     mount->poll.data = mount->idle.data = mount->deadline.data = mount;
     mount->awake.timer.data = mount->interrupts.data = mount->job_fence.timer.data = mount;
-    mount->handles = 6;
+    waking_watch(&mount->waking, mount->loop, woke);
+    mount->waking.poll.data = mount;
+    mount->handles = 7;
 }
 
 /* The kernel sends FUSE_INIT at once; with it answered, read-ahead can be set. */

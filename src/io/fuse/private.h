@@ -44,6 +44,7 @@
 #include "io/fuse/unpublished.h"
 #include "io/uv/awake.h"
 #include "io/uv/env_uv.h"
+#include "io/uv/waking.h"
 
 /* This is the only client: what the kernel knows stays true until it is told otherwise. */
 #define FOREVER_S 31536000.0
@@ -148,6 +149,7 @@ struct mount {
     struct hash_table executions; /* see programs.c */
     struct own_versions versions;
     struct awake awake;
+    struct waking waking;
     uint32_t handles; /* not yet closed */
     uint64_t now_ns;  /* uv_hrtime when the last request came or ended */
     uint64_t spin_until;

@@ -8,12 +8,34 @@
 
 #define DRIFT 100000 /* nanoseconds a millisecond, either way */
 
-enum trouble { TROUBLE_SILENT, TROUBLE_DEAF, TROUBLE_PAUSED, TROUBLE_CLOCK, TROUBLE_DETOUR };
+enum trouble {
+    TROUBLE_SILENT,
+    TROUBLE_DEAF,
+    TROUBLE_PAUSED,
+    TROUBLE_CLOCK,
+    TROUBLE_DETOUR,
+    TROUBLE_SUSPENDED
+};
 
 static void partly_cut(const struct cluster *cluster, const struct cluster_agent *agent, bool cut)
 {
     for (uint32_t i = 0; i < cluster->node_count; i++)
         sim_net_cut(cluster_run(cluster)->sim, cluster->nodes[i].number, agent->number, cut);
+}
+
+static void suspend(struct cluster *cluster, struct cluster_agent *agent, bool begins)
+{
+    struct sim *sim = cluster_run(cluster)->sim;
+    const uint64_t now = agent->env->ops->mono_ns(agent->env);
+    sim_net_partition(sim, UINT64_C(1) << agent->number, begins);
+    if (begins) {
+        cluster->away.since_ns = now;
+        sim_pause(agent->env);
+        return;
+    }
+    sim_resume(agent->env);
+    if (agent->mount)
+        sim_mount_wake(agent->mount, now - cluster->away.since_ns);
 }
 
 static void trouble(struct cluster *cluster, struct cluster_agent *agent, bool begins)
@@ -35,6 +57,9 @@ static void trouble(struct cluster *cluster, struct cluster_agent *agent, bool b
             sim_pause(agent->env);
         else
             sim_resume(agent->env);
+        break;
+    case TROUBLE_SUSPENDED:
+        suspend(cluster, agent, begins);
         break;
     default:
         sim_clock_drift(agent->env, !begins                              ? 0
@@ -60,7 +85,10 @@ static void due(struct env_timer *timer)
     come_back(cluster);
     const struct cluster_node *primary = cluster_primary(cluster);
     bool detour = scenario_option_number(run->scenario, "detour", 0);
-    cluster->away.kind = detour ? TROUBLE_DETOUR : run_below(run, TROUBLE_DETOUR);
+    bool suspends = scenario_option_number(run->scenario, "suspend", 0);
+    cluster->away.kind = detour     ? TROUBLE_DETOUR
+                         : suspends ? TROUBLE_SUSPENDED
+                                    : run_below(run, TROUBLE_DETOUR);
     cluster->away.node = primary ? primary->number : cluster->place.first;
     cluster->away.agent = &cluster->agents[run_below(run, cluster->agent_count)];
     run_say(run, "fault", "agent %u is in trouble", cluster->away.agent->number);

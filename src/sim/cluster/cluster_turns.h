@@ -39,6 +39,7 @@ struct cluster_away {
     uint64_t least_ns;      /* 0: nobody is in trouble */
     uint32_t kind;
     uint32_t node;               /* of a detour: the one that the agent does not reach */
+    uint64_t since_ns;           /* of a suspend, by the agent's clock */
     struct cluster_agent *agent; /* or NULL */
 };
 

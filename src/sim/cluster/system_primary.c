@@ -26,6 +26,7 @@
  *          away-ms         one agent after another is in trouble for so long or twice that; 0: none
  *          hoards          0: no agent hoards, although the contract lets it; 1 by default
  *          detour          1: its trouble is that it reaches every replica but the primary
+ *          suspend         1: its trouble is that its machine is suspended
  *          repair-kib      sent a second to a replica that is repaired; 0: no bound
  *          lockers         so many machines with programs that lock parts of a file, and that are
  *                          killed, stopped and cut off; see cluster_locks.c
@@ -135,7 +136,7 @@ static const char *const option_keys[] = {
     "guarded",         "rescues",        "guests",        "savers-ms",       "size-bytes",
     "watchers-ms",     "feed-events",    "lock-files-ms", "unseen-view",     "obstacles",
     "deleted",         "savers-open-ms", "bulk-files",    "resize-ms",       "recache",
-    "resets",          "skew-ms",        "barriers-ms",   "registry-ms",
+    "resets",          "skew-ms",        "barriers-ms",   "registry-ms",     "suspend",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 

@@ -13,6 +13,8 @@
  *   SM2  The kernel uses a cached item for as long as it was told to, unless it is invalidated.
  *   SM3  A thread applies a reply some time after it was written, within KERNEL_MARGIN_NS.
  *   SM4  The kernel forgets an inode when its last name, descriptor and reply are gone.
+ *   SM5  The kernel's clock stands still in suspend. On a real machine, programs race with the
+ *        recall that follows. Here, calls that begin before its end use no cache.
  */
 #ifndef PACTFS_SIM_MOUNT_H
 #define PACTFS_SIM_MOUNT_H
@@ -58,5 +60,7 @@ void sim_mount_recall(struct sim_mount *mount, const uint64_t *inos, uint32_t co
 void sim_mount_lose_history(struct sim_mount *mount);
 /* The client has changed between the volume and its hoard. */
 void sim_mount_recall_all(struct sim_mount *mount);
+/* The machine has been suspended for so long. */
+void sim_mount_wake(struct sim_mount *mount, uint64_t slept_ns);
 
 #endif

@@ -120,12 +120,14 @@ struct sim_mount {
     struct hash_table saved_names; /* for the next process */
     uint32_t last_saved;
     uint64_t tick;
+    uint64_t slept_ns; /* SM5: what the kernel's clock has missed */
+    uint32_t wakings;  /* SM5: whose recall is under way */
     struct vfs_thread threads[];
 };
 
 static inline uint64_t vfs_now(const struct sim_mount *mount)
 {
-    return mount->options.env->ops->mono_ns(mount->options.env);
+    return mount->options.env->ops->mono_ns(mount->options.env) - mount->slept_ns;
 }
 
 static inline uint32_t vfs_below(struct sim_mount *mount, uint32_t bound)

@@ -163,14 +163,42 @@ void sim_mount_recall(struct sim_mount *mount, const uint64_t *inos, uint32_t co
     kernel_recall(&mount->process->cache, inos, count, recalled, recalling);
 }
 
-void sim_mount_recall_all(struct sim_mount *mount)
+static void recall_all(struct sim_mount *mount, kernel_recall_done *done)
 {
     uint64_t *inos = zarray(mount->inodes.count, sizeof *inos);
     for (uint32_t i = 0; i < mount->inodes.count; i++)
         inos[i] = vfs_inode_at(mount, i)->ino;
-    if (mount->process)
-        sim_mount_recall(mount, inos, mount->inodes.count, 0);
+    kernel_recall(&mount->process->cache, inos, mount->inodes.count, done, mount);
     free(inos);
+}
+
+static void nobody_waits(void *mount, const uint64_t *used, uint32_t count)
+{
+    (void)mount;
+    (void)used;
+    (void)count;
+}
+
+void sim_mount_recall_all(struct sim_mount *mount)
+{
+    if (mount->process)
+        recall_all(mount, nobody_waits);
+}
+
+static void awake(void *mount, const uint64_t *used, uint32_t count)
+{
+    (void)used;
+    (void)count;
+    ((struct sim_mount *)mount)->wakings--;
+}
+
+void sim_mount_wake(struct sim_mount *mount, uint64_t slept_ns)
+{
+    mount->slept_ns += slept_ns;
+    if (!mount->process)
+        return;
+    mount->wakings++;
+    recall_all(mount, awake);
 }
 
 /* --- SM1, as in io/fuse/resume.c --- */

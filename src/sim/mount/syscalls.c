@@ -499,6 +499,7 @@ void sim_mount_call(struct sim_mount *mount, uint32_t number, struct request *re
     thread->stale = false;
     /* Only a replica can say that what is read is on its disk. */
     thread->distrusts = request->durable && mount->volume.client.synced;
+    thread->distrusts |= mount->wakings > 0; /* SM5 */
     if (request->op.code)
         open_handles(thread);
     else

@@ -331,7 +331,13 @@ static bool varies(struct kernel_cache *cache, uint64_t ino)
     return false;
 }
 
+static uint64_t kernel_clock(const struct kernel_cache *cache)
+{
+    return clock_now(cache->env);
+}
+
 const struct kernel_ops model_kernel_ops = {
+    .clock_ns = kernel_clock,
     .invalidate = invalidate,
     .start_batch = start_batch,
     .start_job = start_job,

@@ -199,7 +199,7 @@ bool kernel_unchanged(const struct kernel_cache *cache, uint64_t ino, uint32_t b
 /* --- beginning and end --- */
 
 /* The kernel may hold anything of the agent's inodes from an earlier process, whose promises end
- * at `until` (mono_ns). Before the first call. Names that it was just revoking may be used
+ * at `until` (clock_ns). Before the first call. Names that it was just revoking may be used
  * until then. */
 void kernel_inherit(struct kernel_cache *cache, uint64_t until);
 /* After that, for each cached descriptor of that process. */

@@ -75,6 +75,10 @@ struct kernel_dentry {
 };
 
 struct kernel_ops {
+    /* The clock of the kernel's timeouts. Unlike mono_ns it stands still while the machine is
+     * suspended, so the owner recalls every inode when the machine wakes. */
+    uint64_t (*clock_ns)(const struct kernel_cache *cache);
+
     /* Invalidates the attributes at once; replies under way become void. */
     void (*invalidate)(struct kernel_cache *cache, struct kernel_invalidation item);
     /* `done` runs once, in a later turn of the loop. False: there is no notifier, and it won't. */

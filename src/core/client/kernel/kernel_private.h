@@ -81,7 +81,7 @@ struct known_thread {
 
 static inline uint64_t now_ns(const struct kernel_cache *cache)
 {
-    return cache->env->ops->mono_ns(cache->env);
+    return cache->ops->clock_ns(cache);
 }
 
 static inline uint64_t later(uint64_t a, uint64_t b)
