@@ -42,8 +42,8 @@ class Sites(site.Case):
 
 
 class Degraded(Sites):
-    def findings(self, nodes):
-        return [finding['code'] for finding in nodes[0].json('doctor', code=None)['findings']]
+    def findings(self, node):
+        return [finding['code'] for finding in node.json('doctor', code=None)['findings']]
 
     def test_full_disks_and_a_lost_replica(self):
         lab, cloud = self.new_site('lab'), self.new_site('cloud', disk='330m')
@@ -56,9 +56,23 @@ class Degraded(Sites):
         lab[0].shell(f'rm {mount}/big; echo small >{mount}/file; sync {mount}/file')
         self.await_current(lab)
         until('both replicas have caught up', lambda: not self.state(lab)['stalled'] and self.state(lab)['whole_replicas'] == 2)
-        self.assertNotIn('standby-degraded', self.findings(lab))
+        for node in lab:
+            self.assertNotIn('standby-degraded', self.findings(node))
         cloud[1].kill()
-        until('doctor reports it', lambda: 'standby-degraded' in self.findings(lab))
+        until('doctor reports it on the primary and on the backup', lambda: all('standby-degraded' in self.findings(node) for node in lab))
+
+    def test_lost_source_is_reported_by_a_node_without_a_replica(self):
+        lab, cloud = site.together(self.new_site, ['lab', 'cloud'])
+        lab[0].create('work', 'replicas=2', 'failover=1s')
+        lab[0].create('other', 'replicas=2', 'failover=1s')  # the nodes abridge a list of reports
+        for name in 'work', 'other':
+            lab[0].run('standby', 'create', name, '--to', self.code(cloud))
+        third = self.machine('cloud3')
+        third.env = {'HOME': self.path('cloud3-user'), 'PACTFS_CELLS': self.path('cloud3-cells')}
+        third.join(cloud[0]).wait_for_nodes(3)
+        self.assertNotIn('standby-stalled', self.findings(third))
+        self.kill(*lab)
+        until('doctor reports it', lambda: 'standby-stalled' in self.findings(third))
 
 
 class Standby(Sites):

@@ -143,6 +143,15 @@ static json_t *usage_in(const json_t *json)
                      report->snapshot_count.known ? json_number(report->snapshot_count.n) : NULL);
 }
 
+/* EV4 of evidence.h. A row has only what this node knows. */
+static void update_other_cell(json_t *row, const json_t *report)
+{
+    static const char *const parts[] = {"standby", "migration"};
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
+        if (json_object_get(row, parts[i]) && json_object_get(report, parts[i]))
+            json_object_set(row, parts[i], json_object_get(report, parts[i]));
+}
+
 static void add_health(struct ask *ask, json_t *answer, const json_t *reports)
 {
     json_t *row;
@@ -154,6 +163,7 @@ static void add_health(struct ask *ask, json_t *answer, const json_t *reports)
             continue;
         json_object_set_new(row, "usage", usage_in(report));
         volume_health_put(row, report);
+        update_other_cell(row, report);
     }
     ask_finish(ask, answer);
 }

@@ -38,8 +38,8 @@ json_t *evidence_request(void)
 
 void evidence_abridge(json_t *report)
 {
-    static const char *const used[] = {SELF_REPORT(KEY_OF) "uuid", "here", "whole", "failed",
-                                       "read_only"};
+    static const char *const used[] = {
+        SELF_REPORT(KEY_OF) "uuid", "here", "whole", "failed", "read_only", "standby"};
     if (json_object_get(report, "serves"))
         return;
     json_t *kept = json_object();
@@ -127,6 +127,27 @@ static json_t *best_informed(const struct cell_volume *volume, const char *uuid,
     return best;
 }
 
+/* Only the source's primary and the standby's replicas hear the other cell. */
+static bool knows_other_cell(const json_t *report)
+{
+    LOCAL_ARENA(arena);
+    return REPORT_OF(volume_report, report, &arena)->standby.connected.known;
+}
+
+/* EV4. A standby has no leader whose report would be the best. */
+static void add_standby(json_t *combined, const struct cell_volume *volume, const char *uuid,
+                        const json_t *evidence)
+{
+    if (!json_object_get(combined, "standby"))
+        return;
+    for (uint32_t i = 0; i < volume->record.replica_count && !knows_other_cell(combined); i++) {
+        const json_t *other =
+            json_object_get(reports_of(evidence, volume->record.replicas[i]), uuid);
+        if (knows_other_cell(other))
+            json_object_set(combined, "standby", json_object_get(other, "standby"));
+    }
+}
+
 /* The JSON is copied, so that the members of a later release pass. */
 json_t *evidence_report(struct cell *cell, const struct cell_volume *volume, const json_t *evidence)
 {
@@ -136,6 +157,7 @@ json_t *evidence_report(struct cell *cell, const struct cell_volume *volume, con
     json_auto_t *own = volume->host ? report_volume(cell, volume) : NULL;
     json_t *best = best_informed(volume, uuid, own, evidence);
     json_t *combined = best ? json_copy(best) : report_volume(cell, volume);
+    add_standby(combined, volume, uuid, evidence);
     const struct volume_report *leader = REPORT_OF(volume_report, combined, &arena);
     ROWS_OF(struct evidence_report) all = {.known = true};
     EACH_ROW (replica, leader->replicas) {

@@ -10,6 +10,8 @@
  *   EV2  A round asks each node once, however many volumes it has, with a request of release 0.1.
  *   EV3  A node that is believed to take part gets the whole timeout, so that load does not look
  *        like a failure. Others delay the answer only a little.
+ *   EV4  The state of a standby or a move comes from a node that hears the other cell, so it is the
+ *        same whichever node is asked.
  */
 #ifndef PACTFS_NODE_CELL_HEALTH_EVIDENCE_H
 #define PACTFS_NODE_CELL_HEALTH_EVIDENCE_H

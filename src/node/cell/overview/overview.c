@@ -294,7 +294,7 @@ static void add_volumes(struct cell *cell, json_t *json, const json_t *evidence)
             continue;
         if (view_is_away(&v->view)) {
             if (json_array_size(elsewhere) < VOLUMES_TOLD)
-                json_array_append_new(elsewhere, report_volume(cell, v));
+                json_array_append_new(elsewhere, evidence_report(cell, v, evidence));
             continue;
         }
         count++;
