@@ -4,6 +4,7 @@
  *
  *   remote.c     the law; making, ending, what arrives, the turn of the timer
  *   slots.c      requests: waiting for a slot, in one, sent, sent again, finished
+ *   slot.c       the phases of one slot
  *   session.c    the session, and the inodes that it holds; leaving.c: its end
  *   locks.c      locks of the programs here
  *   programs.c   files that this client or another executes
@@ -40,65 +41,10 @@
 #include "core/client/session/programs.h"
 #include "core/client/session/remote.h"
 #include "core/client/session/rest.h"
+#include "core/client/session/slot.h"
 #include "core/client/session/unstable.h"
 
-#define BACKOFF_MAX  4u /* the wait for an answer doubles this many times */
-#define SLOT_TOUCHED 4u
-
-#define PENDING_AT_SEVERAL UINT32_MAX
-
-/* A request, and when it came. */
-struct asked {
-    struct request *request;
-    uint64_t order;
-    uint64_t at_ns;
-    uint64_t sequence;          /* write_back.c: its number, or 0 */
-    uint64_t after;             /* the last that was answered before */
-    uint64_t covers;            /* so many changes had been answered */
-    bool durable;               /* it is answered when it is on the disks, with options.synced */
-    bool fenced;                /* it may rest on a revoked lock, or a refused change */
-    struct unsent_entry *entry; /* in the journal; or NULL */
-};
-
-struct slot {
-    struct asked asked; /* request NULL: free */
-    uint64_t serial;    /* of the last request that was sent from it in this session */
-    struct arena arena; /* of `head` */
-    struct bytes head;  /* encoded; data NULL: not yet */
-    struct bytes payload;
-    uint64_t number;       /* of the view that it names */
-    struct stamp seen;     /* that it names, for R4 of remote.h */
-    uint64_t noted, fence; /* likewise: message_visit */
-    uint64_t sum;          /* of the head, for R2 of remote.h */
-    uint64_t due_ns;       /* sent: without an answer by then, again; else not before */
-    uint32_t to;           /* who was asked last */
-    uint32_t tries;        /* how often it was sent */
-    bool sent;             /* see remote.c */
-    bool read;             /* cannot change anything */
-    bool held_asked;       /* was under way when the question of `holds` came */
-    bool primary_now;      /* a read that the replica nearby did not answer */
-    bool ordered;          /* tokens.c: the primary has to answer it */
-    bool hidden;           /* for a replica could not */
-    uint32_t asked_of;     /* route_any.c: which candidates, a bit for each */
-    uint64_t sent_ns;      /* likewise: when the last of them was */
-    uint32_t pending_at;   /* route_near.c, NR7: a node, PENDING_AT_SEVERAL, or 0 */
-    struct slot_progress progress;
-    struct direct_read *download; /* direct/direct.h; or NULL */
-    struct direct_write *upload;
-    bool indirect; /* all its bytes pass the primary */
-    bool outdated; /* `head` has to be encoded anew */
-    /* journal/restart.c */
-    struct unsent_entry *reserved; /* it has no request, and is not free either */
-    bool inherited;                /* the last process has sent its request */
-    bool probes;                   /* unstable.c: it only asks whether it was made before a lapse */
-    /* leases.c */
-    uint64_t first_ns; /* when it was first sent */
-    uint64_t touched[SLOT_TOUCHED];
-    uint32_t touched_count;
-    bool exposed, unsure, astray;
-    bool followed, lacks_blocks; /* as in message_behind */
-    bool leased;                 /* a backup may answer: leased_reads.c */
-};
+#define BACKOFF_MAX 4u /* the wait for an answer doubles this many times */
 
 /* The primary's question what the kernel knows; answered when all that was under way has been. */
 struct holds {
@@ -243,7 +189,6 @@ void slots_try(struct remote *remote, struct slot *slot);
 void slots_send(struct remote *remote);
 /* What `node` was asked (0: anybody) and has not answered is to be sent again. */
 void slots_unsend(struct remote *remote, uint32_t node);
-void slots_take_back(struct remote *remote, struct slot *slot);
 /* What is sent is sent again at `at_ns`, or before. */
 void slots_hasten(struct remote *remote, uint64_t at_ns);
 /* The slot whose request this message answers; NULL: none any more. */
@@ -259,7 +204,6 @@ void slots_give_up(struct remote *remote);
 void slots_tick(struct remote *remote, uint64_t now);
 /* Marks all that is under way for session_settle; how many there are. */
 uint32_t slots_mark_asked(struct remote *remote);
-uint64_t slots_sum(const struct slot *slot); /* of what it sends */
 
 /* --- postponed.c --- */
 

@@ -4,6 +4,7 @@
  * progress. The test says what the network reports.
  */
 #include "core/client/session/drain.h"
+#include "core/env/transfer.h"
 #include "managers.h"
 
 #define MIB (1u << 20)

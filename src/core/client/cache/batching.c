@@ -13,7 +13,7 @@
 /* A held slot may have been sent by a timer, and even have another request by now. */
 static bool is_unsent_change(const struct slot *slot)
 {
-    return slot->asked.request && slot->asked.sequence && !slot->head.data && !slot->upload;
+    return slot->phase == SLOT_NEW && slot->asked.sequence && slot->direct.state != DIRECT_UPLOAD;
 }
 
 /* BA3 */
@@ -33,9 +33,9 @@ void batching_send(struct remote *remote)
     batching->count = 0;
     for (uint32_t i = 0; i < count; i++) {
         struct slot *slot = batching->held[i];
-        slot->followed = i + 1 < count && follows(slot, batching->held[i + 1]);
+        slot->cache.followed = i + 1 < count && follows(slot, batching->held[i + 1]);
         slots_try(remote, slot);
-        slot->followed = false; /* BA2 */
+        slot->cache.followed = false; /* BA2 */
     }
 }
 
@@ -83,7 +83,7 @@ struct slot *batching_follower(struct remote *remote, const struct message *repl
     if (reply->session != remote->session)
         return NULL;
     for (struct slot *slot = remote->slots; slot < remote->slots + remote->slot_count; slot++)
-        if (slot->asked.request && slot->asked.sequence == sequence && slot->head.data)
+        if (slot_has_message(slot) && slot->asked.sequence == sequence)
             return slot;
     return NULL;
 }

@@ -65,7 +65,7 @@ static void begin(struct remote *remote, uint32_t node)
 static bool awaits_reply(const struct remote *remote)
 {
     for (uint32_t i = 0; i < remote->slot_count; i++)
-        if (remote->slots[i].sent)
+        if (remote->slots[i].phase == SLOT_SENT)
             return true;
     return false;
 }

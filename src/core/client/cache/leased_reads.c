@@ -139,8 +139,8 @@ bool leased_read_allowed(struct remote *remote, const struct fs_op *op)
 
 uint32_t leased_read_backup(const struct remote *remote, const struct slot *slot)
 {
-    INVARIANT(!slot->leased || slot->read);
-    return slot->leased && !slot->primary_now && has_backup(remote) ? remote->options.near : 0;
+    INVARIANT(!slot_is_leased(slot) || slot->read);
+    return slot->route == SLOT_TO_LEASED_BACKUP && has_backup(remote) ? remote->options.near : 0;
 }
 
 void leased_read_answered(struct remote *remote, const struct slot *slot)
@@ -148,7 +148,7 @@ void leased_read_answered(struct remote *remote, const struct slot *slot)
     struct request *request = slot->asked.request;
     const struct fs_attr *read = &request->result.attr;
     struct fs_attr attr;
-    if (slot->leased && request->err == OK && !request->keep_ns &&
+    if (slot_is_leased(slot) && request->err == OK && !request->keep_ns &&
         !cache_is_ahead(&remote->leases.cache, read->ino) &&
         current_attributes(remote, read->ino, &attr) &&
         fs_version_tag(&attr) == fs_version_tag(read) && fs_same_contents(&attr, read))

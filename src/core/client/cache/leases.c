@@ -148,17 +148,17 @@ bool leases_answer(struct remote *remote, struct request *request)
 
 static void touch(struct remote *remote, struct slot *slot, uint64_t ino)
 {
-    INVARIANT(slot->touched_count < SLOT_TOUCHED);
+    INVARIANT(slot->cache.touched_count < SLOT_TOUCHED);
     if (ino == 0)
         return;
-    slot->touched[slot->touched_count++] = ino;
+    slot->cache.touched[slot->cache.touched_count++] = ino;
     cache_doubt(&remote->leases.cache, ino);
 }
 
 static void doubt_all(struct remote *remote, struct slot *slot)
 {
-    remote->leases.unsure += !slot->unsure;
-    slot->unsure = true;
+    remote->leases.unsure += !slot->cache.unsure;
+    slot->cache.unsure = true;
 }
 
 /* What the name leads to, as far as is known. */
@@ -218,7 +218,7 @@ void leases_expose(struct remote *remote, struct slot *slot)
         return;
     if (op->txn)
         return; /* what it writes was recalled from here, too, before it is committed */
-    slot->exposed = true;
+    slot->cache.exposed = true;
     if (slot->asked.order < remote->order && !MUTANT(queued_change_overtaken)) /* E6 */
         slot->asked.after = remote->write_back.last;
     if (op->code == FS_WRITE && (op->flags & FS_WRITE_CHANGES))
@@ -230,21 +230,21 @@ void leases_expose(struct remote *remote, struct slot *slot)
     touch(remote, slot, op->ino);
     if (op->code == FS_RENAME || op->code == FS_LINK || op->code == FS_COPY)
         touch(remote, slot, op->ino2);
-    slot->lacks_blocks = lacks_blocks(remote, op);
+    slot->cache.lacks_blocks = lacks_blocks(remote, op);
     forget_data(&remote->leases.cache, op);
 }
 
 void leases_settle(struct remote *remote, struct slot *slot)
 {
-    if (!slot->exposed)
+    if (!slot->cache.exposed)
         return;
     if (!MUTANT(block_map_outlives_change)) /* K8 of cache.h */
         forget_data(&remote->leases.cache, &slot->asked.request->op);
-    for (uint32_t i = 0; i < slot->touched_count; i++)
-        cache_trust(&remote->leases.cache, slot->touched[i]);
-    INVARIANT(remote->leases.unsure >= slot->unsure);
-    remote->leases.unsure -= slot->unsure;
-    slot->exposed = false;
+    for (uint32_t i = 0; i < slot->cache.touched_count; i++)
+        cache_trust(&remote->leases.cache, slot->cache.touched[i]);
+    INVARIANT(remote->leases.unsure >= slot->cache.unsure);
+    remote->leases.unsure -= slot->cache.unsure;
+    slot->cache.exposed = false;
 }
 
 /* Names in this directory may lead elsewhere from now on. */
@@ -252,7 +252,7 @@ static void names_change(struct remote *remote, uint64_t dir)
 {
     for (uint32_t i = 0; i < remote->slot_count; i++) {
         struct slot *slot = &remote->slots[i];
-        const struct fs_op *op = slot->exposed ? &slot->asked.request->op : NULL;
+        const struct fs_op *op = slot->cache.exposed ? &slot->asked.request->op : NULL;
         if (op && goes_by_name(op->code) &&
             (op->ino == dir || (op->code == FS_RENAME && op->ino2 == dir)))
             doubt_all(remote, slot);
@@ -272,7 +272,7 @@ static void take_epoch(struct remote *remote, uint64_t epoch)
     leases->epoch = epoch;
     leases->until = 0;
     for (uint32_t i = 0; i < remote->slot_count; i++)
-        if (remote->slots[i].exposed)
+        if (remote->slots[i].cache.exposed)
             doubt_all(remote, &remote->slots[i]);
     if (remote->write_back.able) /* what has been answered is complete */
         session_use(remote, remote_now(remote));
@@ -296,10 +296,11 @@ static void distrust(struct remote *remote, const struct slot *slot)
 {
     struct cache *cache = &remote->leases.cache;
     MARK(change_untold);
-    bool all = slot->unsure;
-    for (uint32_t i = 0; i < slot->touched_count; i++) {
-        cache_drop(cache, slot->touched[i], remote->order);
-        all |= slot->touched[i] >= APART_INO; /* it may be another one there: reconcile/take.c */
+    bool all = slot->cache.unsure;
+    for (uint32_t i = 0; i < slot->cache.touched_count; i++) {
+        cache_drop(cache, slot->cache.touched[i], remote->order);
+        /* it may be another one there: reconcile/take.c */
+        all |= slot->cache.touched[i] >= APART_INO;
     }
     if (all)
         cache_clear(cache, remote->order);
@@ -342,7 +343,7 @@ static void take_block_map(struct remote *remote, const struct slot *slot,
 {
     struct cache *cache = &remote->leases.cache;
     const uint64_t ino = slot->asked.request->op.ino, order = slot->asked.order;
-    if (!slot->lacks_blocks || cache_is_newer(cache, ino, (struct led){order, 0}))
+    if (!slot->cache.lacks_blocks || cache_is_newer(cache, ino, (struct led){order, 0}))
         return;
     for (uint32_t i = 0; i < lease->object_count; i++)
         if (lease->objects[i].key.kind == OBJECT_INODE && lease->objects[i].key.ino == ino)
@@ -371,7 +372,7 @@ static void take_prefetch(struct remote *remote, const struct slot *slot,
         if (is_untouched(cache, prefetch->exclusive[i], order))
             cache_own_since(cache, prefetch->exclusive[i], order);
     if (prefetch->recall)
-        slice_begin(remote, slot->to, lease);
+        slice_begin(remote, slot->attempts.to, lease);
 }
 
 void leases_take(struct remote *remote, struct slot *slot, const struct message *message)
@@ -381,12 +382,13 @@ void leases_take(struct remote *remote, struct slot *slot, const struct message 
     uint64_t now = remote_now(remote);
     if (!remote->options.caches)
         return;
-    leases_promised(remote, lease, slot->first_ns);
+    leases_promised(remote, lease, slot->attempts.first_ns);
     leases_settle(remote, slot);
     if (lease->epoch && lease->epoch < leases->epoch)
-        return;                                              /* what is here was supplied later */
-    if (!lease->epoch || !lease->known || slot->inherited) { /* it may have been recalled since */
-        if (!slot->read && !slot->asked.sequence)            /* else it is known here */
+        return; /* what is here was supplied later */
+    if (!lease->epoch || !lease->known ||
+        slot->identity.inherited) {               /* it may have been recalled since */
+        if (!slot->read && !slot->asked.sequence) /* else it is known here */
             distrust(remote, slot);
         return;
     }
@@ -416,21 +418,22 @@ void leases_take(struct remote *remote, struct slot *slot, const struct message 
 void leases_astray(struct remote *remote, struct slot *slot)
 {
     bool owed = slot->asked.sequence && remote->write_back.handed_over;
-    if (!remote->options.caches || slot->read || slot->tries == 0 || slot->astray ||
+    if (!remote->options.caches || slot->read || slot->attempts.count == 0 || slot->cache.astray ||
         !remote->session || /* with its session it can happen no more, */
         owed)               /* nor when the primary hears again: J2 of clients/write_back.c */
         return;
-    slot->astray = true;
+    slot->cache.astray = true;
     remote->leases.stray_count++;
 }
 
 /* The primary has taken a later request of the slot: it refuses earlier ones. */
 void leases_found(struct remote *remote, struct slot *slot)
 {
-    if (!slot->astray || (remote->options.stateless && slot->read)) /* reads leave no serial */
+    if (!slot->cache.astray ||
+        (remote->options.stateless && slot->read)) /* reads leave no serial */
         return;
     INVARIANT(remote->leases.stray_count > 0);
-    slot->astray = false;
+    slot->cache.astray = false;
     remote->leases.stray_count--;
     cache_clear(&remote->leases.cache, remote->order);
 }
@@ -638,7 +641,7 @@ void leases_new_session(struct remote *remote)
     leases->round_trip = (struct round_trip){0};
     leases->stray_count = 0;
     for (uint32_t i = 0; i < remote->slot_count; i++)
-        remote->slots[i].astray = false;
+        remote->slots[i].cache.astray = false;
 }
 
 void leases_init(struct remote *remote)

@@ -263,7 +263,7 @@ static void remember_attributes(struct remote *remote, const struct slot *slot,
     const struct message of = {
         .kind = answer->kind, .reply.stamp = answer->reply.stamp, .reply.result.attr = *attr};
     if (attr->ino && may_be_kept(remote, &look))
-        remember(remote, &look, &of, state, slot->first_ns);
+        remember(remote, &look, &of, state, slot->attempts.first_ns);
 }
 
 /* ME6. The right to list a directory is not the right to search it, so the kernel must judge. */
@@ -285,7 +285,7 @@ static void remember_entries(struct remote *remote, const struct slot *slot,
         if (name_is_dot(entry->name) || name_is_up(entry->name) || !entry->attr.nlink ||
             !may_be_kept(remote, &look))
             continue;
-        remember(remote, &look, &of, answer->reply.before, slot->first_ns);
+        remember(remote, &look, &of, answer->reply.before, slot->attempts.first_ns);
         remember_attributes(remote, slot, answer, &entry->attr, answer->reply.before);
     }
 }
@@ -316,7 +316,7 @@ static void note_change(struct remote *remote, const struct slot *slot,
         stamp_compare(answer->reply.before, STAMP_ZERO) == 0 ||
         stamp_compare(answer->reply.stamp, known) <= 0)
         return;
-    learn(remote, answer->reply.stamp, slot->first_ns);
+    learn(remote, answer->reply.stamp, slot->attempts.first_ns);
     if (stamp_compare(answer->reply.before, known) == 0)
         remote->acquired.all = all;
     if (!MUTANT(memo_of_changed))
@@ -333,13 +333,13 @@ static void keep(struct remote *remote, const struct slot *slot, const struct me
         note_change(remote, slot, answer);
     if (!may_be_kept(remote, op) || stamp_compare(answer->reply.before, STAMP_ZERO) == 0)
         return;
-    learn(remote, answer->reply.before, slot->first_ns);
+    learn(remote, answer->reply.before, slot->attempts.first_ns);
     acquired_shown(remote, op, &answer->reply.result, answer->reply.before);
     bool lasts = answer->err == OK || answer->err == ERR_NOENT || answer->err == ERR_NODATA;
     bool newest = stamp_compare(answer->reply.before, memo->newest) == 0;
     if (!lasts || (!newest && remote->options.sync == SYNC_ALWAYS))
         return;
-    remember(remote, op, answer, answer->reply.before, slot->first_ns);
+    remember(remote, op, answer, answer->reply.before, slot->attempts.first_ns);
     if (op->code == FS_LOOKUP && !remote->options.tokens)
         remember_attributes(remote, slot, answer, &answer->reply.result.attr, answer->reply.before);
     if (op->code == FS_READDIR && !remote->options.tokens)

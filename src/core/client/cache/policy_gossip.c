@@ -7,15 +7,15 @@
 
 static uint32_t whom(struct remote *remote, struct slot *slot)
 {
-    slot->outdated = true; /* what was seen may be forgotten by now: NR4 of route_near.c */
+    slot_outdate(slot); /* what was seen may be forgotten by now: NR4 of route_near.c */
     return grantor_choose(remote, slot, remote->route.ops->whom(remote, slot));
 }
 
 static void describe(struct remote *remote, struct slot *slot, uint32_t to, struct message *m)
 {
     INVARIANT(remote->sight && m->kind == MESSAGE_REQUEST);
-    if (to != slot->to)
-        m->visit.noted = slot->noted = *remote_noted(remote, to);
+    if (to != slot->attempts.to)
+        m->visit.noted = slot->identity.noted = *remote_noted(remote, to);
     causal_wait_restore(remote);
     m->body = remote_seen(remote);
     m->visit.txn_life = host_life(remote, &m->request.op);
@@ -27,9 +27,9 @@ static bool is_in_doubt(const struct remote *remote, const struct slot *slot,
                         const struct message *answer)
 {
     if (answer->err == ERR_NOSPC) /* NR7 of route_near.c */
-        return !slot->read && slot->pending_at;
-    return remote->options.hosted && slot->tries > 1 && slot->asked.request->op.code == FS_COMMIT &&
-           answer->err == ERR_SNAPSHOT_GONE;
+        return !slot->read && slot->attempts.pending_at;
+    return remote->options.hosted && slot->attempts.count > 1 &&
+           slot->asked.request->op.code == FS_COMMIT && answer->err == ERR_SNAPSHOT_GONE;
 }
 
 static bool learn(struct remote *remote, struct slot *slot, uint32_t from, const struct message *m)

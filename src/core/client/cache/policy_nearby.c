@@ -52,7 +52,7 @@ static bool learn(struct remote *remote, struct slot *slot, uint32_t from, const
         leases_found(remote, slot); /* a replica nearby notes nothing of slots */
     } else if (!tokens_amend(remote, request)) {
         MARK(token_asks_primary);
-        slot->hidden = true; /* the replica lacks something that has to be seen here */
+        slot->cache.order = READ_ORDER_DUE; /* the replica lacks what has to be seen here */
         return false;
     }
     policy_take_leases(remote, slot, m);
@@ -74,8 +74,8 @@ static void note_working_primary(struct remote *remote, struct slot *slot, uint6
     if (!remote->options.alone || !route->serves || route->cautious || route->refusing_ns ||
         now - slot->asked.at_ns > SLOW_MOST * remote->options.patience_ns)
         return;
-    if (slot->progress.moved_ns < route->heard_ns)
-        slot->progress.moved_ns = route->heard_ns;
+    if (slot->attempts.moved_ns < route->heard_ns)
+        slot->attempts.moved_ns = route->heard_ns;
     if (remote->drain.moved_ns < route->heard_ns)
         remote->drain.moved_ns = route->heard_ns;
 }

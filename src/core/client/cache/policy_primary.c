@@ -22,7 +22,7 @@ static uint32_t whom(struct remote *remote, struct slot *slot)
 
 void policy_take_leases(struct remote *remote, struct slot *slot, const struct message *m)
 {
-    INVARIANT(m->kind == MESSAGE_REPLY && slot->asked.request);
+    INVARIANT(m->kind == MESSAGE_REPLY && slot_is_busy(slot));
     leases_take(remote, slot, m);
     if (m->err == OK && m->reply.lease.exclusive && !slot->asked.sequence)
         programs_note_reply(remote, slot->asked.request);

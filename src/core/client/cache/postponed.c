@@ -41,7 +41,7 @@ bool postpone(struct remote *remote, struct slot *slot, uint32_t from,
     while (*end)
         end = &(*end)->next;
     *end = answer;
-    slot->due_ns = remote_now(remote) + remote->timing.failover; /* it is here */
+    slot_defer(slot, remote_now(remote) + remote->timing.failover); /* it is here */
     return true;
 }
 

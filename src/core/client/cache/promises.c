@@ -42,7 +42,7 @@ static const struct hash_shape shape = {sizeof(uint64_t), sizeof(uint64_t)};
 static bool is_changing(const struct remote *remote)
 {
     for (uint32_t i = 0; i < remote->slot_count && remote->busy; i++)
-        if (remote->slots[i].asked.request && !remote->slots[i].read)
+        if (slot_is_busy(&remote->slots[i]) && !remote->slots[i].read)
             return true;
     return remote->waiting_count > 0;
 }
@@ -215,7 +215,7 @@ bool promises_delay(struct remote *remote, struct slot *slot, const struct messa
         advance(remote, slot, answer);
     if (older || !promises->token)
         return false;
-    slots_take_back(remote, slot);
+    slot_take_back(remote, slot);
     return true;
 }
 

@@ -46,21 +46,29 @@ static bool needs_primary(const struct remote *remote, const struct fs_op *op)
            (ahead && !MUTANT(own_change_hidden)) || (waits && !MUTANT(read_before_own_change));
 }
 
+static bool is_ordered(enum read_order order)
+{
+    return order == READ_ORDERED || order == READ_ORDERED_ALWAYS;
+}
+
 void tokens_choose(struct remote *remote, struct slot *slot)
 {
+    const enum read_order before = slot->cache.order;
     if (!remote->options.tokens || !slot->read)
         return;
-    bool ordered =
-        slot->asked.durable || slot->hidden || needs_primary(remote, &slot->asked.request->op);
-    if (ordered == slot->ordered)
-        return;
-    slot->ordered = ordered;
-    slot->head = slot->payload = (struct bytes){NULL, 0}; /* it is another request now */
+    if (before == READ_ORDER_DUE || before == READ_ORDERED_ALWAYS)
+        slot->cache.order = READ_ORDERED_ALWAYS;
+    else if (slot->asked.durable || needs_primary(remote, &slot->asked.request->op))
+        slot->cache.order = READ_ORDERED;
+    else
+        slot->cache.order = READ_UNORDERED;
+    if (is_ordered(slot->cache.order) != is_ordered(before))
+        slot_drop_message(remote, slot); /* it is another request now */
 }
 
 bool tokens_orders(const struct remote *remote, const struct slot *slot)
 {
-    return !remote->options.tokens || !slot->read || slot->ordered;
+    return !remote->options.tokens || !slot->read || is_ordered(slot->cache.order);
 }
 
 bool tokens_may_repeat(const struct remote *remote, const struct fs_op *op)

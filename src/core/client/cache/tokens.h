@@ -13,7 +13,7 @@ struct remote;
 struct request;
 struct slot;
 
-/* A read is about to be sent: has the primary to answer it (slot->ordered), or may any? */
+/* A read is about to be sent: has the primary to answer it (enum read_order), or may any? */
 void tokens_choose(struct remote *remote, struct slot *slot);
 /* What was said of the slot last; true of all that is no read. */
 bool tokens_orders(const struct remote *remote, const struct slot *slot);

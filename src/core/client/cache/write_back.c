@@ -651,11 +651,11 @@ static const struct request *find_owed(const struct remote *remote, uint64_t seq
     *sent = (struct remote_identity){0};
     for (uint32_t i = 0; i < remote->slot_count; i++) {
         const struct slot *slot = &remote->slots[i];
-        if (!slot->asked.request || slot->asked.sequence != sequence)
+        if (!slot_is_busy(slot) || slot->asked.sequence != sequence)
             continue;
-        if (slot->tries > 0)
+        if (slot->attempts.count > 0)
             *sent = (struct remote_identity){slot->asked.request, remote->session, slot->serial, i,
-                                             slot->seen};
+                                             slot->identity.seen};
         return slot->asked.request;
     }
     for (uint32_t i = 0; i < remote->waiting_count; i++) {

@@ -56,9 +56,10 @@ uint64_t direct_backoff_ns(const struct direct *d, uint32_t strikes)
 
 void direct_fall_back(struct direct *d, struct slot *slot)
 {
-    INVARIANT(!slot->download && !slot->upload);
-    slots_take_back(d->remote, slot);
-    slot->indirect = slot->outdated = true;
+    INVARIANT(slot->direct.state == DIRECT_NONE);
+    slot_take_back(d->remote, slot);
+    slot->direct.state = DIRECT_FALLBACK;
+    slot_outdate(slot);
     d->remote->status.direct_fallbacks++;
     remote_wake(d->remote, direct_now(d));
 }
@@ -167,21 +168,23 @@ bool direct_holds(struct remote *remote, struct slot *slot)
 {
     struct direct *d = remote->direct;
     const struct fs_op *op = &slot->asked.request->op;
-    if (!d || slot->indirect)
+    if (!d)
         return false;
-    if (!slot->upload && !slot->tries && !slot->head.data && is_plain(op) &&
-        direct_write_suits(d, op))
+    if (slot->direct.state == DIRECT_NONE && !slot->attempts.count && slot->phase == SLOT_NEW &&
+        is_plain(op) && direct_write_suits(d, op))
         direct_write_begin(d, slot);
-    return slot->download || (slot->upload && !direct_write_is_ready(slot));
+    return slot->direct.state == DIRECT_DOWNLOAD ||
+           (slot->direct.state == DIRECT_UPLOAD && !direct_write_is_ready(slot));
 }
 
 void direct_encode(struct remote *remote, struct slot *slot, struct message *m)
 {
     const struct fs_op *op = &m->request.op;
     const struct direct *d = remote->direct;
-    if (slot->upload)
+    if (slot->direct.state == DIRECT_UPLOAD)
         direct_write_encode(slot, m);
-    else if (d && op->code == FS_READ && op->length >= d->least && is_plain(op) && !slot->indirect)
+    else if (d && op->code == FS_READ && op->length >= d->least && is_plain(op) &&
+             slot->direct.state != DIRECT_FALLBACK)
         m->body =
             chunk_references_encode(&(struct chunk_references){.length = FS_IO_MAX}, &slot->arena);
 }
@@ -193,18 +196,18 @@ bool direct_takes_reply(struct remote *remote, struct slot *slot, uint32_t from,
     struct direct *d = remote->direct;
     if (!d || !reply->body.len)
         return false;
-    if (slot->upload)
+    if (slot->direct.state == DIRECT_UPLOAD)
         direct_write_refused(d, slot);
-    else if (slot->asked.request->op.code == FS_READ && !slot->download && !slot->indirect)
+    else if (slot->asked.request->op.code == FS_READ && slot->direct.state == DIRECT_NONE)
         direct_read_begin(d, slot, from, reply);
     return true;
 }
 
 void direct_release(struct remote *remote, struct slot *slot)
 {
-    if (slot->download)
+    if (slot->direct.state == DIRECT_DOWNLOAD)
         direct_read_end(remote->direct, slot);
-    if (slot->upload)
+    if (slot->direct.state == DIRECT_UPLOAD)
         direct_write_end(remote->direct, slot);
 }
 

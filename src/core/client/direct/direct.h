@@ -29,6 +29,21 @@
 struct remote;
 struct slot;
 
+/* How the data of a slot's request travels. This is apart from the slot's phase: an upload lasts
+ * until its references are answered, and a download may outlast the session that gave them. */
+struct slot_direct {
+    enum {
+        DIRECT_NONE, /* it may still begin */
+        DIRECT_UPLOAD,
+        DIRECT_DOWNLOAD,
+        DIRECT_FALLBACK, /* DI4: all its bytes pass the primary */
+    } state;
+    union {
+        struct direct_write *upload;
+        struct direct_read *download;
+    };
+};
+
 /* OPENED or RENEWED: the primary may offer it. */
 void direct_offered(struct remote *remote, const struct message *message);
 /* Has one? Then the volume has data = chunks, and trusts this client's kernel. */

@@ -33,7 +33,7 @@ struct direct_read {
 
 void direct_read_end(struct direct *d, struct slot *slot)
 {
-    struct direct_read *read = slot->download;
+    struct direct_read *read = slot->direct.download;
     for (struct part *part = read->parts; part < read->parts + read->started; part++)
         if (part->call.active) {
             chunk_call_cancel(&d->client, &part->call);
@@ -42,7 +42,7 @@ void direct_read_end(struct direct *d, struct slot *slot)
     TAILQ_REMOVE(&d->reads, read, link);
     arena_free(&read->arena);
     free(read);
-    slot->download = NULL;
+    slot->direct = (struct slot_direct){.state = DIRECT_NONE};
 }
 
 static void give_up(struct direct *d, struct slot *slot)
@@ -236,11 +236,11 @@ void direct_read_begin(struct direct *d, struct slot *slot, uint32_t from,
     struct direct_read *read = zalloc(sizeof *read);
     struct message whole = *reply;
     struct chunk_references all;
-    INVARIANT(!slot->download && request->op.code == FS_READ);
+    INVARIANT(slot->direct.state == DIRECT_NONE && request->op.code == FS_READ);
     *read = (struct direct_read){.direct = d, .slot = slot, .from = from};
     arena_init(&read->arena);
     TAILQ_INSERT_TAIL(&d->reads, read, link);
-    slot->download = read;
+    slot->direct = (struct slot_direct){.state = DIRECT_DOWNLOAD, .download = read};
     if (chunk_references_decode(reply->body, &read->arena, &all) != OK || !all.count ||
         all.length > request->op.length || !spread(&all, reply->payload, request->into)) {
         give_up(d, slot);
@@ -250,7 +250,7 @@ void direct_read_begin(struct direct *d, struct slot *slot, uint32_t from,
     whole.reply.result.length = read->length = all.length;
     read->reply = wire_encode(&whole, &read->arena);
     d->remote->replied_ns = direct_now(d);
-    slots_take_back(d->remote, slot);
+    slot_take_back(d->remote, slot);
     plan(read, &all);
     direct_reads_go_on(d);
 }

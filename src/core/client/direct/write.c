@@ -95,7 +95,7 @@ static void forget(struct direct *d, struct direct_write *write)
         stream->users--;
         stream->used_ns = direct_now(d);
     }
-    write->slot->upload = NULL;
+    write->slot->direct = (struct slot_direct){.state = DIRECT_NONE};
     free(write);
 }
 
@@ -132,9 +132,9 @@ static void pause_writes(struct direct *d)
 
 void direct_write_end(struct direct *d, struct slot *slot)
 {
-    struct stream *stream = slot->upload->stream;
-    bool leaves_gap = stream && slot->upload->state != UPLOAD_READY;
-    forget(d, slot->upload);
+    struct stream *stream = slot->direct.upload->stream;
+    bool leaves_gap = stream && slot->direct.upload->state != UPLOAD_READY;
+    forget(d, slot->direct.upload);
     if (leaves_gap)
         break_off(stream);
     if (stream && stream->closed && !stream->users)
@@ -143,10 +143,10 @@ void direct_write_end(struct direct *d, struct slot *slot)
 
 void direct_write_refused(struct direct *d, struct slot *slot)
 {
-    struct stream *stream = slot->upload->stream;
-    if (slot->upload->state != UPLOAD_READY)
+    struct stream *stream = slot->direct.upload->stream;
+    if (slot->direct.upload->state != UPLOAD_READY)
         return;
-    fall_back(d, slot->upload);
+    fall_back(d, slot->direct.upload);
     break_off(stream);
     stream->closed = true;
 }
@@ -412,9 +412,10 @@ static void go_on(struct direct *d)
 void direct_write_begin(struct direct *d, struct slot *slot)
 {
     const struct fs_op *op = &slot->asked.request->op;
-    struct direct_write *write = slot->upload = zalloc(sizeof *write);
+    struct direct_write *write = zalloc(sizeof *write);
     uint32_t length = (uint32_t)op->value.len;
-    INVARIANT(length >= 2 * PAGE_BYTES);
+    INVARIANT(slot->direct.state == DIRECT_NONE && length >= 2 * PAGE_BYTES);
+    slot->direct = (struct slot_direct){.state = DIRECT_UPLOAD, .upload = write};
     write->slot = slot;
     if (op->flags & FS_WRITE_APPEND) {
         write->head = write->tail = PAGE_BYTES;
@@ -431,12 +432,12 @@ void direct_write_begin(struct direct *d, struct slot *slot)
 
 bool direct_write_is_ready(const struct slot *slot)
 {
-    return slot->upload->state == UPLOAD_READY;
+    return slot->direct.upload->state == UPLOAD_READY;
 }
 
 void direct_write_encode(struct slot *slot, struct message *m)
 {
-    const struct direct_write *write = slot->upload;
+    const struct direct_write *write = slot->direct.upload;
     const struct bytes all = m->request.op.value;
     const struct chunk_references references = {
         .length = (uint32_t)all.len, .head = write->head, .count = 1, .items = &write->reference};
@@ -477,11 +478,12 @@ static void hurry_owed(struct direct *d)
     if (direct_now(d) - d->owed_ns < direct_failover(d))
         return;
     for (struct slot *slot = remote->slots; slot < remote->slots + remote->slot_count; slot++) {
-        if (!slot->upload || slot->asked.sequence != first || direct_write_is_ready(slot))
+        if (slot->direct.state != DIRECT_UPLOAD || slot->asked.sequence != first ||
+            direct_write_is_ready(slot))
             continue;
-        if (slot->upload->stream) {
-            d->suspect = slot->upload->stream->copies[0].node;
-            break_off(slot->upload->stream);
+        if (slot->direct.upload->stream) {
+            d->suspect = slot->direct.upload->stream->copies[0].node;
+            break_off(slot->direct.upload->stream);
         }
         pause_writes(d);
     }

@@ -235,8 +235,8 @@ void recording_sends(struct remote *remote, struct slot *slot, uint32_t to)
     if (!entry)
         return;
     INVARIANT(entry->slot == slot_number(remote, slot));
-    UNSENT_SET(file, entry->noted, slot->noted);
-    UNSENT_SET(file, entry->fence, slot->fence);
+    UNSENT_SET(file, entry->noted, slot->identity.noted);
+    UNSENT_SET(file, entry->fence, slot->identity.fence);
     UNSENT_SET(file, entry->to, to);
     UNSENT_SET(file, entry->serial, slot->serial);
 }

@@ -86,7 +86,7 @@ static void fence_calls(struct loss *loss)
     struct remote *remote = loss->remote;
     slots_each_unanswered(remote, fence_if_protected, loss);
     for (uint32_t i = 0; i < remote->slot_count; i++)
-        if (remote->slots[i].reserved)
+        if (remote->slots[i].phase == SLOT_RESERVED)
             UNSENT_SET(remote->journal.file, remote->slots[i].reserved->replay, REPLAY_NEVER);
 }
 

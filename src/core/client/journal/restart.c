@@ -317,8 +317,10 @@ enum repetition restart_match(struct remote *remote, struct request *request)
 static void release_slots(struct remote *remote, bool all)
 {
     for (uint32_t i = 0; i < remote->slot_count && remote->journal.reserved; i++) {
+        if (remote->slots[i].phase != SLOT_RESERVED)
+            continue;
         struct unsent_entry *entry = remote->slots[i].reserved;
-        if (!entry || (entry->token && !all))
+        if (entry->token && !all)
             continue;
         if (entry->state == UNSENT_ASKED)
             fail_asked(remote->journal.file, entry);

@@ -30,7 +30,7 @@ static bool is_about_one(const struct remote *remote, const struct fs_op *op)
 uint32_t host_whom(const struct remote *remote, const struct slot *slot)
 {
     const struct fs_op *op = &slot->asked.request->op;
-    if (!is_about_one(remote, op) || slot->primary_now)
+    if (!is_about_one(remote, op) || slot_needs_primary(slot))
         return 0;
     if (op->code == FS_BEGIN)
         return op->flags ? 0 : primary_nearby(remote); /* HS2 */
@@ -40,11 +40,13 @@ uint32_t host_whom(const struct remote *remote, const struct slot *slot)
 
 bool host_late(struct remote *remote, struct slot *slot)
 {
-    uint64_t waited = remote_now(remote) - slot->first_ns;
-    if (host_whom(remote, slot) != slot->to || slot->to == remote->route.view.primary)
+    uint64_t waited = remote_now(remote) - slot->attempts.first_ns;
+    if (host_whom(remote, slot) != slot->attempts.to ||
+        slot->attempts.to == remote->route.view.primary)
         return false;
     bool begins = slot->asked.request->op.code == FS_BEGIN;
-    slot->primary_now = begins || waited > remote->timing.failover;
+    if (begins || waited > remote->timing.failover)
+        slot_route_to_primary(slot);
     return true;
 }
 
@@ -52,9 +54,9 @@ void host_lost(struct remote *remote, uint32_t node)
 {
     for (uint32_t i = 0; i < remote->slot_count; i++) {
         struct slot *slot = &remote->slots[i];
-        if (slot->asked.request && is_about_one(remote, &slot->asked.request->op) &&
-            slot->to == node && node != remote->route.view.primary)
-            slot->primary_now = true;
+        if (slot_is_busy(slot) && is_about_one(remote, &slot->asked.request->op) &&
+            slot->attempts.to == node && node != remote->route.view.primary)
+            slot_route_to_primary(slot);
     }
 }
 

@@ -27,7 +27,7 @@ struct route_ops {
     uint32_t (*whom)(const struct remote *remote, const struct slot *slot);
     /* Says what is no request (OPEN, RENEW) to whoever may answer it. */
     void (*ask)(struct remote *remote, const struct message *question);
-    /* It was sent to slot->to: how long is an answer waited for? */
+    /* It was sent to slot->attempts.to: how long is an answer waited for? */
     uint64_t (*sent)(struct remote *remote, struct slot *slot);
     /* Is what this node says what the volume says? / Does this answer to what is in the slot count,
      * though it may come from somebody who was asked before? */
@@ -45,7 +45,7 @@ struct route_ops {
     void (*refused)(struct remote *remote, struct slot *slot, uint32_t from);
     /* It has no space for a change. True: another replica is asked instead. May be NULL. */
     bool (*avoids_full)(struct remote *remote, struct slot *slot, uint32_t from);
-    /* There was no answer in time. True: it is sent again; false: slot->due_ns is later now. */
+    /* There was no answer in time. True: it is sent again; false: it has been deferred. */
     bool (*late)(struct remote *remote, struct slot *slot);
     /* The connection broke, and what the node was asked is not sent any more. */
     void (*lost)(struct remote *remote, uint32_t node);

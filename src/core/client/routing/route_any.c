@@ -105,7 +105,7 @@ void candidates_take(struct remote *remote)
     memcpy(route->candidates, all, sizeof *all * count);
     route->candidate_count = count;
     for (uint32_t i = 0; i < remote->slot_count; i++)
-        remote->slots[i].asked_of = 0;
+        remote->slots[i].attempts.asked_of = 0;
     if (!candidate_find(route, route->way))
         route->way = 0;
 }
@@ -130,9 +130,10 @@ static void was_late(struct route *route, struct candidate *one, uint64_t now)
 static uint32_t whom(const struct remote *remote, const struct slot *slot)
 {
     const struct route *route = &remote->route;
-    uint32_t asked = slot->asked_of == everyone(route) ? 0 : slot->asked_of; /* A3 */
+    uint32_t asked =
+        slot->attempts.asked_of == everyone(route) ? 0 : slot->attempts.asked_of; /* A3 */
     if (!remote->session || !route->serves ||
-        (MUTANT(any_never_retries) && slot->tries >= route->candidate_count))
+        (MUTANT(any_never_retries) && slot->attempts.count >= route->candidate_count))
         return 0;
     for (uint32_t i = 0; i < route->candidate_count && !asked; i++)
         if (route->candidates[i].on_trial)
@@ -143,7 +144,7 @@ static uint32_t whom(const struct remote *remote, const struct slot *slot)
 /* How often all have been asked for it. */
 static uint32_t rounds(const struct route *route, const struct slot *slot)
 {
-    uint32_t count = slot->tries / route->candidate_count;
+    uint32_t count = slot->attempts.count / route->candidate_count;
     return count < BACKOFF_MAX ? count : BACKOFF_MAX;
 }
 
@@ -151,15 +152,15 @@ static uint32_t rounds(const struct route *route, const struct slot *slot)
 static uint64_t sent(struct remote *remote, struct slot *slot)
 {
     struct route *route = &remote->route;
-    struct candidate *to = candidate_find(route, slot->to);
+    struct candidate *to = candidate_find(route, slot->attempts.to);
     uint64_t now = remote_now(remote), wait = 4 * usual(&to->pace[slot->read]);
-    if (slot->asked_of == everyone(route))
-        slot->asked_of = 0;
-    slot->asked_of |= 1u << (to - route->candidates);
-    slot->sent_ns = now;
+    if (slot->attempts.asked_of == everyone(route))
+        slot->attempts.asked_of = 0;
+    slot->attempts.asked_of |= 1u << (to - route->candidates);
+    slot->attempts.last_ns = now;
     to->on_trial = false;
     wait = wait < PATIENCE_MIN ? PATIENCE_MIN : wait > PATIENCE_MAX ? PATIENCE_MAX : wait;
-    if (slot->asked_of == everyone(route))
+    if (slot->attempts.asked_of == everyone(route))
         wait = remote->timing.retry << rounds(route, slot);
     if (MUTANT(any_waits_long))
         wait = remote->timing.retry << BACKOFF_MAX;
@@ -243,10 +244,11 @@ static bool answered(struct remote *remote, const struct slot *slot, uint32_t fr
         return false;
     struct pace *pace = &one->pace[slot->read];
     route->credit += route->credit < COPY_COST * remote->slot_count;
-    if (slot->tries <= route->candidate_count) /* else it may have been asked twice */
-        measure(pace, now - (from == slot->to ? slot->sent_ns : slot->first_ns));
-    for (uint32_t i = 0; i < route->candidate_count && from == slot->to; i++)
-        if ((slot->asked_of >> i & 1) && route->candidates[i].node != from)
+    if (slot->attempts.count <= route->candidate_count) /* else it may have been asked twice */
+        measure(pace, now - (from == slot->attempts.to ? slot->attempts.last_ns
+                                                       : slot->attempts.first_ns));
+    for (uint32_t i = 0; i < route->candidate_count && from == slot->attempts.to; i++)
+        if ((slot->attempts.asked_of >> i & 1) && route->candidates[i].node != from)
             was_late(route, &route->candidates[i], now);
     one->lates -= one->lates > 0;
     const struct candidate *way = candidate_find(route, route->way);
@@ -262,20 +264,20 @@ static void put_off(struct remote *remote, struct slot *slot, uint32_t from)
 {
     const struct route *route = &remote->route;
     (void)from;
-    if (slot->asked_of == everyone(route))
-        slot->due_ns = remote_now(remote) + (remote_quick(remote) << rounds(route, slot));
+    if (slot->attempts.asked_of == everyone(route))
+        slot_defer(slot, remote_now(remote) + (remote_quick(remote) << rounds(route, slot)));
 }
 
 /* When all have refused, mere questions find out who serves again. */
 static void refused(struct remote *remote, struct slot *slot, uint32_t from)
 {
     struct route *route = &remote->route;
-    if (!slot || !slot->sent || slot->to != from)
+    if (!slot || slot->phase != SLOT_SENT || slot->attempts.to != from)
         return;
-    slots_take_back(remote, slot);
-    if (slot->number != route->view.number) {
-        slot->asked_of = 0; /* it may take it in the new view */
-    } else if (slot->asked_of == everyone(route)) {
+    slot_take_back(remote, slot);
+    if (slot->message.view != route->view.number) {
+        slot->attempts.asked_of = 0; /* it may take it in the new view */
+    } else if (slot->attempts.asked_of == everyone(route)) {
         route->serves = false;
         if (rounds(route, slot) > 1)
             put_off(remote, slot, from);
@@ -289,8 +291,8 @@ static void refused(struct remote *remote, struct slot *slot, uint32_t from)
 static bool late(struct remote *remote, struct slot *slot)
 {
     struct route *route = &remote->route;
-    const struct candidate *to = candidate_find(route, slot->to);
-    uint64_t long_enough = slot->sent_ns + 2 * remote->timing.retry;
+    const struct candidate *to = candidate_find(route, slot->attempts.to);
+    uint64_t long_enough = slot->attempts.last_ns + 2 * remote->timing.retry;
     if (to)
         long_enough += 4 * usual(&to->pace[slot->read]);
     if (route->credit >= COPY_COST) {
@@ -299,7 +301,7 @@ static bool late(struct remote *remote, struct slot *slot)
     }
     if (remote_now(remote) >= long_enough)
         return true;
-    slot->due_ns = long_enough;
+    slot_defer(slot, long_enough);
     return false;
 }
 
@@ -327,8 +329,8 @@ static void tick(struct remote *remote)
     uint64_t now = remote_now(remote);
     primary_tick(remote);
     for (uint32_t i = 0; i < remote->slot_count; i++)
-        if (remote->slots[i].sent && remote->slots[i].due_ns > now)
-            remote_wake(remote, remote->slots[i].due_ns);
+        if (remote->slots[i].phase == SLOT_SENT && remote->slots[i].flight.timeout_ns > now)
+            remote_wake(remote, remote->slots[i].flight.timeout_ns);
 }
 
 const struct route_ops route_any = {

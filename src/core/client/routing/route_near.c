@@ -57,9 +57,12 @@ static uint32_t whom(const struct remote *remote, const struct slot *slot)
 /* Time for an answer: longer each time. */
 static uint64_t sent(struct remote *remote, struct slot *slot)
 {
-    uint32_t doublings = slot->tries - 1 < BACKOFF_MAX ? slot->tries - 1 : BACKOFF_MAX;
-    const bool elsewhere = slot->inherited || (slot->pending_at && slot->pending_at != slot->to);
-    slot->pending_at = elsewhere ? PENDING_AT_SEVERAL : slot->to; /* NR7 */
+    uint32_t doublings =
+        slot->attempts.count - 1 < BACKOFF_MAX ? slot->attempts.count - 1 : BACKOFF_MAX;
+    const bool elsewhere =
+        slot->identity.inherited ||
+        (slot->attempts.pending_at && slot->attempts.pending_at != slot->attempts.to);
+    slot->attempts.pending_at = elsewhere ? PENDING_AT_SEVERAL : slot->attempts.to; /* NR7 */
     if (remote->route.asked_ns <= remote->route.heard_ns)
         remote->route.asked_ns = remote_now(remote);
     return 2 * remote->timing.retry << doublings;
@@ -164,9 +167,9 @@ static bool answered(struct remote *remote, const struct slot *slot, uint32_t fr
 
 static void put_off(struct remote *remote, struct slot *slot, uint32_t from)
 {
-    uint32_t doublings = slot->tries < BACKOFF_MAX ? slot->tries : BACKOFF_MAX;
+    uint32_t doublings = slot->attempts.count < BACKOFF_MAX ? slot->attempts.count : BACKOFF_MAX;
     (void)from;
-    slot->due_ns = remote_now(remote) + (remote_quick(remote) << doublings);
+    slot_defer(slot, remote_now(remote) + (remote_quick(remote) << doublings));
 }
 
 /* NR4. False: all that was seen comes from earlier mounts, whose programs are gone. */
@@ -174,8 +177,8 @@ static bool rests_on_sight(const struct remote *remote)
 {
     bool rests = remote->replied_ns || remote->journal.resumed;
     for (uint32_t i = 0; i < remote->slot_count && !rests; i++)
-        rests =
-            remote->slots[i].asked.request && barrier_precedes(&remote->slots[i].asked.request->op);
+        rests = slot_is_busy(&remote->slots[i]) &&
+                barrier_precedes(&remote->slots[i].asked.request->op);
     return rests;
 }
 
@@ -224,11 +227,11 @@ static void refused(struct remote *remote, struct slot *slot, uint32_t from)
     struct route *route = &remote->route;
     struct candidate *one = candidate_find(route, from);
     uint64_t now = remote_now(remote);
-    if (!slot || !slot->sent || slot->to != from || !one)
+    if (!slot || slot->phase != SLOT_SENT || slot->attempts.to != from || !one)
         return;
-    slots_take_back(remote, slot);
-    slot->due_ns = now + remote_quick(remote);
-    remote_wake(remote, slot->due_ns);
+    slot_take_back(remote, slot);
+    slot_defer(slot, now + remote_quick(remote));
+    remote_wake(remote, now + remote_quick(remote));
     if (note_behind(remote))
         return;
     note_late(remote, one, now);
@@ -246,8 +249,8 @@ static bool avoids_full(struct remote *remote, struct slot *slot, uint32_t from)
     struct candidate *one = candidate_find(route, from);
     const uint64_t now = remote_now(remote);
     const bool tied = options->hosted || options->delegations || agent_locks_in_use(remote);
-    if (slot->pending_at == from) /* NR7 */
-        slot->pending_at = 0;
+    if (slot->attempts.pending_at == from) /* NR7 */
+        slot->attempts.pending_at = 0;
     if (!one || tied || from == options->near || !candidate_find(route, options->near))
         return false;
     if (!route->full_ns)

@@ -29,8 +29,9 @@ static bool may_ask_nearby(const struct remote *remote, const struct slot *slot)
                                         : remote->options.caches && remote->route.serves &&
                                               !(op->code == FS_READ && op->offset > 0);
     bool alone = remote->options.alone && !remote->route.serves; /* there is nobody else to ask */
-    return remote->options.read_one && slot->read && !op->txn && (!slot->primary_now || alone) &&
-           !keeps && remote_now(remote) >= remote->route.near_ns;
+    return remote->options.read_one && slot->read && !op->txn &&
+           (!slot_needs_primary(slot) || alone) && !keeps &&
+           remote_now(remote) >= remote->route.near_ns;
 }
 
 /* The view has left out the replica on this machine, which may be on this side of a partition (RL4
@@ -44,7 +45,7 @@ static bool has_outsider(const struct remote *remote)
 /* It may also be down, so every second try goes to a member. */
 static bool tries_outsider(const struct remote *remote, const struct slot *slot)
 {
-    return has_outsider(remote) && !remote->route.serves && slot->tries % 2 == 0;
+    return has_outsider(remote) && !remote->route.serves && slot->attempts.count % 2 == 0;
 }
 
 /* One change at a time, as long as none is answered; what has been answered here first: a new
@@ -58,7 +59,7 @@ static bool may_try(const struct remote *remote, const struct slot *slot)
         return false;
     for (uint32_t i = 0; i < remote->slot_count; i++) {
         const struct slot *other = &remote->slots[i];
-        if (other->sent && !other->read && (!sequence || other->asked.sequence))
+        if (other->phase == SLOT_SENT && !other->read && (!sequence || other->asked.sequence))
             return false;
     }
     return remote_now(remote) >= remote->route.trial_ns;
@@ -96,7 +97,7 @@ bool primary_speaks(const struct remote *remote, uint32_t from)
 uint64_t primary_sent(struct remote *remote, struct slot *slot)
 {
     uint32_t most = slot->asked.sequence ? 0 : BACKOFF_MAX;
-    uint32_t doublings = slot->tries - 1 < most ? slot->tries - 1 : most;
+    uint32_t doublings = slot->attempts.count - 1 < most ? slot->attempts.count - 1 : most;
     return 2 * remote->timing.retry << doublings;
 }
 
@@ -108,7 +109,7 @@ uint64_t primary_sent(struct remote *remote, struct slot *slot)
 bool primary_counts(const struct remote *remote, const struct slot *slot,
                     const struct message *answer)
 {
-    if (!slot->read && answer->number && answer->number < slot->number) {
+    if (!slot->read && answer->number && answer->number < slot->message.view) {
         MARK(answer_overtaken);
         return false;
     }
@@ -137,11 +138,11 @@ bool primary_answered(struct remote *remote, const struct slot *slot, uint32_t f
 
 void primary_put_off(struct remote *remote, struct slot *slot, uint32_t from)
 {
-    uint32_t doublings = slot->tries < BACKOFF_MAX ? slot->tries : BACKOFF_MAX;
+    uint32_t doublings = slot->attempts.count < BACKOFF_MAX ? slot->attempts.count : BACKOFF_MAX;
     if (primary_speaks(remote, from))
-        slot->due_ns = remote_now(remote) + (remote_quick(remote) << doublings);
+        slot_defer(slot, remote_now(remote) + (remote_quick(remote) << doublings));
     else
-        slot->primary_now = true;
+        slot_route_to_primary(slot);
 }
 
 /* Too few replicas for changes, or none to speak for: which of the two, a renewal tells. */
@@ -158,14 +159,15 @@ static void change_refused(struct remote *remote)
 void primary_refused(struct remote *remote, struct slot *slot, uint32_t from)
 {
     bool change = slot && !slot->read, primary = primary_speaks(remote, from);
-    if (slot && slot->sent && slot->to == from) {
+    if (slot && slot->phase == SLOT_SENT && slot->attempts.to == from) {
         bool near = slot->read && remote->options.alone;
-        slots_take_back(remote, slot);
-        slot->primary_now = slot->primary_now || !primary || near;
-        if (slot->leased && !primary) /* LR3 of leased_reads.c */
+        slot_take_back(remote, slot);
+        if (!primary || near)
+            slot_route_to_primary(slot);
+        if (slot_is_leased(slot) && !primary) /* LR3 of leased_reads.c */
             remote->route.near_ns = remote_now(remote) + remote->timing.failover / 4;
         if (near && !remote->route.serves) /* it may be asked again, but not at once */
-            slot->due_ns = remote_now(remote) + remote_quick(remote);
+            slot_defer(slot, remote_now(remote) + remote_quick(remote));
     }
     if (primary && change)
         change_refused(remote);
@@ -182,8 +184,8 @@ bool primary_late(struct remote *remote, struct slot *slot)
 {
     if (host_late(remote, slot))
         return true;
-    if (slot->read && !primary_speaks(remote, slot->to)) {
-        slot->primary_now = true;
+    if (slot->read && !primary_speaks(remote, slot->attempts.to)) {
+        slot_route_to_primary(slot);
         if (remote->route.serves || !remote->options.alone)
             remote->route.near_ns = remote_now(remote) + remote->timing.failover;
     } else if (slot->read && has_outsider(remote)) { /* the partition may have reached us since */

@@ -6,7 +6,7 @@
 #ifndef PACTFS_CLIENT_SESSION_DRAIN_H
 #define PACTFS_CLIENT_SESSION_DRAIN_H
 
-#include "core/env/transfer.h"
+#include <stdint.h>
 
 /* Bounds of dirty data, in bytes; and the limit before anything has been measured. */
 #define DIRTY_LEAST (256u << 10)
@@ -18,13 +18,6 @@ struct drain {
     uint64_t bytes, busy_ns; /* answered lately; the time that this took */
     uint64_t accounted_ns;
     uint64_t moved_ns; /* when data of any request last moved on a link; 0: never */
-};
-
-/* Of a request that was sent. */
-struct slot_progress {
-    struct transfer transfer;
-    uint64_t wait_ns;  /* for an answer, after the last progress */
-    uint64_t moved_ns; /* when that was; 0: there was none */
 };
 
 /* Call before `in_flight`, the bytes that are sent and not answered, changes. */

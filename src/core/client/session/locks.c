@@ -512,7 +512,7 @@ bool agent_locks_outdated(const struct remote *remote, const struct slot *slot,
         return false;
     if (!answer->number) /* it was refused at the node's door */
         return false;
-    bool outdated = answer->number < slot->number || answer->number < remote->locks.claimed;
+    bool outdated = answer->number < slot->message.view || answer->number < remote->locks.claimed;
     if (outdated)
         MARK(lock_answer_late);
     return outdated;

@@ -11,6 +11,7 @@ core_sources += files(
   'remote.c',
   'rest.c',
   'session.c',
+  'slot.c',
   'slots.c',
   'syncs.c',
   'unlocks.c',

@@ -214,7 +214,7 @@ static bool is_of_primary(const struct remote *remote, const struct message *ans
 static void outdate_slots(struct remote *remote)
 {
     for (uint32_t i = 0; i < remote->slot_count; i++)
-        remote->slots[i].outdated = remote->slots[i].head.data != NULL;
+        slot_outdate(&remote->slots[i]);
 }
 
 bool position_takes_terms(struct remote *remote, const struct message *answer)

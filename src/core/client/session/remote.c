@@ -3,8 +3,6 @@
  * remote.c: an agent of a volume whose replica managers are elsewhere.
  *
  * Definitions
- *   sent       of a slot: its request is with a node that has neither refused it nor, as far as is
- *              known, lost it
  *   exposed    it was sent once: what it asks for may have happened, or may yet
  *   serves     the primary of the newest view known answers us; else nothing is sent to it but a
  *              question (OPEN, RENEW) from time to time, so that the bulk of what waits does not
@@ -384,9 +382,9 @@ uint32_t remote_unanswered(const struct remote *remote, struct remote_identity *
     uint32_t count = 0;
     for (uint32_t i = 0; i < remote->slot_count && count < most; i++) {
         const struct slot *slot = &remote->slots[i];
-        if (slot->asked.request && slot->tries > 0 && !slot->read)
+        if (slot_is_busy(slot) && slot->attempts.count > 0 && !slot->read)
             out[count++] = (struct remote_identity){slot->asked.request, remote->session,
-                                                    slot->serial, i, slot->seen};
+                                                    slot->serial, i, slot->identity.seen};
     }
     return count;
 }
@@ -395,9 +393,9 @@ struct bytes remote_sent(const struct remote *remote, uint64_t session, uint32_t
                          uint64_t serial)
 {
     const struct slot *one = slot < remote->slot_count ? &remote->slots[slot] : NULL;
-    bool is_it = one && session == remote->session && one->asked.request && one->head.data &&
-                 one->serial == serial;
-    return is_it ? one->payload : (struct bytes){NULL, 0};
+    bool is_it =
+        one && session == remote->session && slot_has_message(one) && one->serial == serial;
+    return is_it ? one->message.payload : (struct bytes){NULL, 0};
 }
 
 bool remote_strays(const struct remote *remote)
@@ -455,29 +453,10 @@ void remote_status(struct remote *remote, struct remote_status *out)
     remote->status.longest_ns = 0;
 }
 
-static void check_slot(const struct remote *remote, const struct slot *slot, uint32_t i)
-{
-    bool is_free = (remote->free_slots[i / 64] >> i % 64) & 1;
-    INVARIANT(is_free == (!slot->asked.request && !slot->reserved));
-    if (is_free || !slot->head.data) {
-        INVARIANT(!slot->sent);
-        return;
-    }
-    INVARIANT(slot->serial > 0 && remote->session != 0);
-    INVARIANT(slot->sum == slots_sum(slot));
-}
-
 void remote_check(const struct remote *remote)
 {
-    uint32_t busy = 0;
-    uint64_t on_way = 0;
-    for (uint32_t i = 0; i < remote->slot_count; i++) {
-        const struct slot *slot = &remote->slots[i];
-        check_slot(remote, slot, i);
-        busy += slot->asked.request != NULL;
-        on_way += slot->sent ? slot->payload.len : 0;
-    }
-    INVARIANT(busy == remote->busy && on_way == remote->on_way);
+    const uint32_t busy = remote->busy;
+    slot_check_all(remote);
     INVARIANT(remote->waiting_count == 0 || remote_is_recovering(remote) ||
               busy + remote->journal.reserved + slots_reserve(remote) +
                       (remote->favoured_txn != 0) >=

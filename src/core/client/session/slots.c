@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * slots.c: requests: waiting for a slot, in one, sent, sent again, finished.
+ * slots.c: requests: waiting for a slot, in one, sent, sent again, finished. slot.h has the
+ * phases of a slot, and their invariants.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -24,11 +25,6 @@ static uint32_t index_of(const struct remote *remote, const struct slot *slot)
 
 /* --- sending --- */
 
-uint64_t slots_sum(const struct slot *slot)
-{
-    return checksum64(slot->head.data, slot->head.len, slot->payload.len);
-}
-
 /* A sync waits for it. The replicas begin to write at the first change that says so: if that is the
  * last, one write has them all. With options.synced each counts by itself (syncs_note). */
 static bool is_awaited(const struct remote *remote, const struct asked *asked)
@@ -37,41 +33,41 @@ static bool is_awaited(const struct remote *remote, const struct asked *asked)
            (asked->sequence == remote->write_back.last || remote->options.synced);
 }
 
-/* R2 of remote.h */
+/* R2 of remote.h, PH5 */
 static void give_identity(struct remote *remote, struct slot *slot, uint32_t to)
 {
     if (slot->serial < restart_floor(remote))
         slot->serial = restart_floor(remote);
     slot->serial++;
-    slot->noted = *remote_noted(remote, to);
-    slot->fence = agent_locks_rest(remote, &slot->asked.request->op);
+    slot->identity.noted = *remote_noted(remote, to);
+    slot->identity.fence = agent_locks_rest(remote, &slot->asked.request->op);
 }
 
 static void encode(struct remote *remote, struct slot *slot, uint32_t to)
 {
     struct message message = remote_message(remote, MESSAGE_REQUEST);
     const struct fs_op *op = &slot->asked.request->op;
-    if (!slot->head.data || MUTANT(request_gets_new_serial)) {
-        if (!slot->inherited)
+    if (slot->phase == SLOT_NEW || MUTANT(request_gets_new_serial)) {
+        if (!slot->identity.inherited)
             give_identity(remote, slot, to);
-        slot->seen = remote->seen;
+        slot->identity.seen = remote->seen;
         slot->asked.durable |= is_awaited(remote, &slot->asked);
         if (slot->asked.durable && remote->write_back.hurried < slot->asked.sequence)
             remote->write_back.hurried = slot->asked.sequence;
-        slot->first_ns = remote_now(remote);
-        waited_end(&slot->asked.request->waited, slot->first_ns);
-        waited_begin(&slot->asked.request->waited, WAIT_ANSWER, slot->first_ns);
+        slot->attempts.first_ns = remote_now(remote);
+        waited_end(&slot->asked.request->waited, slot->attempts.first_ns);
+        waited_begin(&slot->asked.request->waited, WAIT_ANSWER, slot->attempts.first_ns);
     }
     message.session = remote->session;
     message.slot = index_of(remote, slot);
     message.serial = slot->serial;
-    message.request.seen = slot->seen;
+    message.request.seen = slot->identity.seen;
     message.request.position = position_to_tell(remote);
     message.request.caches = remote->options.caches;
-    message.request.epoch = slot->leased ? remote->leases.epoch : 0;
+    message.request.epoch = slot_is_leased(slot) ? remote->leases.epoch : 0;
     message.request.durable = slot->asked.durable;
-    message.visit.noted = slot->noted;
-    message.visit.fence = slot->fence;
+    message.visit.noted = slot->identity.noted;
+    message.visit.fence = slot->identity.fence;
     if (remote->write_back.able)
         message.request.behind = (struct message_behind){
             .able = remote->options.behind || slot->asked.sequence, /* JS5 */
@@ -80,8 +76,8 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
             .first = slots_first_unmade(remote),
             .round_trip_ns = remote->leases.round_trip.ns,
             .order = restart_floor(remote) + slot->asked.order,
-            .followed = slot->followed,
-            .lacks_blocks = slot->lacks_blocks};
+            .followed = slot->cache.followed,
+            .lacks_blocks = slot->cache.lacks_blocks};
     message.request.op = *op;
     if (remote->limits.avoids_root && op->cred.uid == 0)
         message.request.op.cred.uid = SCOPE_NO_CALLER;
@@ -94,51 +90,54 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
     unstable_describe(remote, slot, &message);
     arena_reset(&slot->arena);
     direct_encode(remote, slot, &message);
-    slot->payload = op->code == FS_WRITE ? message.request.op.value : (struct bytes){NULL, 0};
-    slot->number = message.number;
-    slot->outdated = false;
-    slot->head = wire_encode(&message, &slot->arena);
-    slot->sum = slots_sum(slot);
+    if (slot->phase == SLOT_NEW)
+        slot_enter(remote, slot, SLOT_ENCODED);
+    slot->message = (struct slot_message){.head = wire_encode(&message, &slot->arena),
+                                          .payload = op->code == FS_WRITE ? message.request.op.value
+                                                                          : (struct bytes){NULL, 0},
+                                          .view = message.number};
+    slot->message.sum = slot_message_sum(&slot->message);
 }
 
 /* Of the payload, or NULL. A direct write sends a copy of its edges instead of the value. */
 static struct shared *owner_of(const struct slot *slot)
 {
     const struct fs_op *op = &slot->asked.request->op;
-    return slot->payload.len && slot->payload.data == op->value.data ? op->owner : NULL;
+    const struct bytes payload = slot->message.payload;
+    return payload.len && payload.data == op->value.data ? op->owner : NULL;
 }
 
 /* False: the transport took no more. */
 static bool send_to(struct remote *remote, struct slot *slot, uint32_t to, uint64_t now)
 {
-    INVARIANT(remote->session != 0 && !slot->sent);
-    INVARIANT(!slot->head.data || slot->sum == slots_sum(slot)); /* R2 of remote.h */
+    const struct slot_message *m = &slot->message;
+    INVARIANT(remote->session != 0 && slot_is_unsent(slot));
+    INVARIANT(slot->phase == SLOT_NEW || m->sum == slot_message_sum(m)); /* PH6 */
     closes_before_request(remote);
-    if (!slot->head.data || slot->number != remote->route.view.number || slot->outdated)
+    if (slot->phase == SLOT_NEW || m->view != remote->route.view.number || m->outdated)
         encode(remote, slot, to);
-    struct env_iov pieces[2] = {{(void *)(uintptr_t)slot->head.data, slot->head.len},
-                                {(void *)(uintptr_t)slot->payload.data, slot->payload.len}};
-    if (net_send_shared(remote->net, to, pieces, slot->payload.len ? 2 : 1, owner_of(slot)) ==
+    struct env_iov pieces[2] = {{(void *)(uintptr_t)m->head.data, m->head.len},
+                                {(void *)(uintptr_t)m->payload.data, m->payload.len}};
+    if (net_send_shared(remote->net, to, pieces, m->payload.len ? 2 : 1, owner_of(slot)) ==
         ERR_LIMIT) {
         remote->full = true;
         return false;
     }
-    remote->status.repeated += slot->tries > 0;
-    slot->tries++;
-    slot->to = to;
-    slot->sent = true;
-    drain_account(&remote->drain, remote->on_way, now);
-    remote->on_way += slot->payload.len;
-    slot->progress.transfer = transfer_begin(remote->net, to);
-    slot->progress.wait_ns = remote->route.ops->sent(remote, slot);
-    slot->due_ns = now + slot->progress.wait_ns + drain_takes_ns(&remote->drain, remote->on_way);
+    remote->status.repeated += slot->attempts.count > 0;
+    slot->attempts.count++;
+    slot->attempts.to = to;
+    slot_enter(remote, slot, SLOT_SENT);
+    struct slot_flight *flight = &slot->flight;
+    flight->transfer = transfer_begin(remote->net, to);
+    flight->wait_ns = remote->route.ops->sent(remote, slot);
+    flight->timeout_ns = now + flight->wait_ns + drain_takes_ns(&remote->drain, remote->on_way);
     return true;
 }
 
 static void try_send(struct remote *remote, struct slot *slot, uint64_t now)
 {
-    if (remote->full || now < slot->due_ns || replay_delays(remote, slot) ||
-        unstable_delays(remote, slot))
+    if (!slot_is_unsent(slot) || remote->full || now < slot->not_before_ns ||
+        replay_delays(remote, slot) || unstable_delays(remote, slot))
         return;
     uint32_t to = remote->policy->whom(remote, slot);
     if (to != 0 && !direct_holds(remote, slot))
@@ -147,41 +146,28 @@ static void try_send(struct remote *remote, struct slot *slot, uint64_t now)
 
 void slots_try(struct remote *remote, struct slot *slot)
 {
-    if (slot->asked.request && !slot->sent)
-        try_send(remote, slot, remote_now(remote));
+    try_send(remote, slot, remote_now(remote));
 }
 
 void slots_send(struct remote *remote)
 {
     uint64_t now = remote_now(remote);
     for (uint32_t i = 0; i < remote->slot_count && remote->busy; i++)
-        if (remote->slots[i].asked.request && !remote->slots[i].sent)
-            try_send(remote, &remote->slots[i], now);
-}
-
-void slots_take_back(struct remote *remote, struct slot *slot)
-{
-    if (!slot->sent)
-        return;
-    INVARIANT(remote->on_way >= slot->payload.len);
-    slot->sent = false;
-    slot->due_ns = 0;
-    drain_account(&remote->drain, remote->on_way, remote_now(remote));
-    remote->on_way -= slot->payload.len;
+        try_send(remote, &remote->slots[i], now);
 }
 
 void slots_unsend(struct remote *remote, uint32_t node)
 {
     for (uint32_t i = 0; i < remote->slot_count; i++)
-        if (node == 0 || remote->slots[i].to == node)
-            slots_take_back(remote, &remote->slots[i]);
+        if (node == 0 || remote->slots[i].attempts.to == node)
+            slot_take_back(remote, &remote->slots[i]);
 }
 
 void slots_hasten(struct remote *remote, uint64_t at_ns)
 {
-    for (uint32_t i = 0; i < remote->slot_count; i++)
-        if (remote->slots[i].sent && remote->slots[i].due_ns > at_ns)
-            remote->slots[i].due_ns = at_ns;
+    for (struct slot *slot = remote->slots; slot < remote->slots + remote->slot_count; slot++)
+        if (slot->phase == SLOT_SENT && slot->flight.timeout_ns > at_ns)
+            slot->flight.timeout_ns = at_ns;
     if (remote->busy)
         remote_wake(remote, at_ns);
 }
@@ -233,7 +219,7 @@ static struct slot *free_slot(struct remote *remote, const struct asked *asked)
         (left <= slots_denied(remote, asked) || remote_is_recovering(remote)))
         return NULL;
     for (uint32_t i = 0; i < remote->slot_count && remote->leases.stray_count; i++)
-        if (remote->slots[i].astray && !remote->slots[i].asked.request)
+        if (remote->slots[i].cache.astray && remote->slots[i].phase == SLOT_FREE)
             return &remote->slots[i];
     for (uint32_t i = 0; i < REMOTE_SLOTS_MAX / 64; i++)
         if (remote->free_slots[i])
@@ -241,25 +227,37 @@ static struct slot *free_slot(struct remote *remote, const struct asked *asked)
     return NULL;
 }
 
-static void occupy(struct remote *remote, struct slot *slot, const struct asked *asked)
+static enum slot_route first_route(struct remote *remote, const struct asked *asked)
 {
-    uint32_t i = index_of(remote, slot);
+    const struct fs_op *op = &asked->request->op;
+    if (op->code == FS_LOCK || asked->durable || programs_concern(remote, op))
+        return SLOT_TO_PRIMARY;
+    return leased_read_allowed(remote, op) ? SLOT_TO_LEASED_BACKUP : SLOT_TO_ANY;
+}
+
+/* The slot has just become NEW. */
+static void start(struct remote *remote, struct slot *slot, const struct asked *asked)
+{
     uint64_t now = remote_now(remote);
-    INVARIANT(!slot->asked.request && !slot->sent);
-    remote->free_slots[i / 64] &= ~(UINT64_C(1) << i % 64);
+    INVARIANT(slot->phase == SLOT_NEW && !slot->asked.request);
     slot->asked = *asked;
     recording_placed(remote, slot);
     slot->read = answer_is_read(&asked->request->op);
-    slot->primary_now = asked->request->op.code == FS_LOCK || asked->durable ||
-                        programs_concern(remote, &asked->request->op);
-    slot->leased = !slot->primary_now && leased_read_allowed(remote, &asked->request->op);
-    if (remote->busy++ == 0)
+    slot->route = first_route(remote, asked);
+    if (remote->busy == 1)
         remote->asked_ns = now;
     leases_expose(remote, slot);
     batching_add(remote, slot);
-    if (!slot->sent && !remote->route.serves)
+    if (slot->phase != SLOT_SENT && !remote->route.serves)
         session_probe(remote, now);
     remote_wake(remote, now + (route_is_unknown(&remote->route) ? 0 : remote_quick(remote)));
+}
+
+static void occupy(struct remote *remote, struct slot *slot, const struct asked *asked)
+{
+    INVARIANT(slot->phase == SLOT_FREE);
+    slot_enter(remote, slot, SLOT_NEW);
+    start(remote, slot, asked);
 }
 
 static void enqueue(struct remote *remote, const struct asked *asked)
@@ -392,7 +390,7 @@ uint64_t slots_first_unmade(const struct remote *remote)
     uint64_t first = remote->write_back.last + 1;
     for (uint32_t i = 0; i < remote->slot_count && remote->write_back.count; i++) {
         const struct asked *asked = &remote->slots[i].asked;
-        if (asked->request && asked->sequence && asked->sequence < first)
+        if (slot_is_busy(&remote->slots[i]) && asked->sequence && asked->sequence < first)
             first = asked->sequence;
     }
     for (uint32_t i = 0; i < remote->waiting_count && remote->write_back.count; i++) {
@@ -437,31 +435,19 @@ static void tell_room(struct remote *remote)
 bool slots_reserve_for(struct remote *remote, struct unsent_entry *entry)
 {
     uint32_t i = entry->slot - 1;
-    if (i >= remote->slot_count || remote->slots[i].reserved)
+    if (i >= remote->slot_count || remote->slots[i].phase == SLOT_RESERVED)
         return false;
-    INVARIANT(!remote->slots[i].asked.request);
+    slot_enter(remote, &remote->slots[i], SLOT_RESERVED);
     remote->slots[i].reserved = entry;
-    remote->free_slots[i / 64] &= ~(UINT64_C(1) << i % 64);
-    remote->journal.reserved++;
-    remote->leases.unsure++;
     return true;
-}
-
-static void unreserve(struct remote *remote, struct slot *slot)
-{
-    uint32_t i = index_of(remote, slot);
-    INVARIANT(slot->reserved && remote->leases.unsure > 0);
-    slot->reserved = NULL;
-    remote->free_slots[i / 64] |= UINT64_C(1) << i % 64;
-    remote->journal.reserved--;
-    remote->leases.unsure--;
 }
 
 void slots_release(struct remote *remote, struct slot *slot)
 {
-    unreserve(remote, slot);
-    slot->astray = remote->options.caches && remote->session;
-    remote->leases.stray_count += slot->astray;
+    INVARIANT(slot->phase == SLOT_RESERVED);
+    slot_enter(remote, slot, SLOT_FREE);
+    slot->cache.astray = remote->options.caches && remote->session;
+    remote->leases.stray_count += slot->cache.astray;
 }
 
 void slots_restore(struct remote *remote, struct request *request, struct unsent_entry *entry)
@@ -482,15 +468,14 @@ void slots_restore(struct remote *remote, struct request *request, struct unsent
         return;
     }
     struct slot *slot = &remote->slots[entry->slot - 1];
-    INVARIANT(slot->reserved == entry);
-    unreserve(remote, slot);
-    slot->inherited = entry->serial != 0;
-    slot->tries = slot->inherited;
+    const bool was_sent = entry->serial != 0;
+    INVARIANT(slot->phase == SLOT_RESERVED && slot->reserved == entry);
+    slot_enter(remote, slot, SLOT_NEW);
     slot->serial = entry->serial;
-    slot->noted = entry->noted;
-    slot->fence = entry->fence;
-    slot->to = entry->to;
-    occupy(remote, slot, &asked);
+    slot->identity =
+        (struct slot_identity){.noted = entry->noted, .fence = entry->fence, .inherited = was_sent};
+    slot->attempts = (struct slot_attempts){.count = was_sent, .to = entry->to};
+    start(remote, slot, &asked);
 }
 
 void slots_serve(struct remote *remote)
@@ -507,8 +492,10 @@ void slots_fence_after(struct remote *remote, uint64_t sequence)
     for (uint32_t i = 0; i < remote->waiting_count; i++)
         waiting_at(remote, i)->fenced |= waiting_at(remote, i)->sequence > sequence;
     for (struct slot *slot = remote->slots; slot < remote->slots + remote->slot_count; slot++)
-        if (slot->asked.request && slot->asked.sequence > sequence)
-            slot->asked.fenced = slot->outdated = true;
+        if (slot_is_busy(slot) && slot->asked.sequence > sequence) {
+            slot->asked.fenced = true;
+            slot_outdate(slot);
+        }
 }
 
 void slots_each_unanswered(struct remote *remote, void (*each)(void *ctx, struct asked *asked),
@@ -518,7 +505,7 @@ void slots_each_unanswered(struct remote *remote, void (*each)(void *ctx, struct
         if (!waiting_at(remote, i)->sequence)
             each(ctx, waiting_at(remote, i));
     for (uint32_t i = 0; i < remote->slot_count; i++)
-        if (remote->slots[i].asked.request && !remote->slots[i].asked.sequence)
+        if (slot_is_busy(&remote->slots[i]) && !remote->slots[i].asked.sequence)
             each(ctx, &remote->slots[i].asked);
 }
 
@@ -527,11 +514,11 @@ void slots_resume(struct remote *remote, bool locks_lost)
     slots_unsend(remote, 0);
     for (uint32_t i = 0; i < remote->slot_count; i++) {
         struct slot *slot = &remote->slots[i];
-        if (!slot->asked.request)
+        if (!slot_is_busy(slot))
             continue;
-        slot->outdated = true;
+        slot_outdate(slot);
         if (locks_lost && slot->asked.request->op.code == FS_LOCK)
-            slot->head = (struct bytes){NULL, 0}; /* its first reply may name a revoked lock */
+            slot_drop_message(remote, slot); /* its first reply may name a revoked lock */
     }
 }
 
@@ -543,30 +530,26 @@ struct slot *slots_find(struct remote *remote, const struct message *message)
         message->slot >= remote->slot_count)
         return NULL;
     struct slot *slot = &remote->slots[message->slot];
-    return slot->asked.request && slot->head.data && slot->serial == message->serial ? slot : NULL;
+    return slot_has_message(slot) && slot->serial == message->serial ? slot : NULL; /* PH4 */
 }
 
 /* The slot is free before `done` runs, which may ask for more. */
 static void finish(struct remote *remote, struct slot *slot)
 {
     struct request *request = slot->asked.request;
-    uint32_t i = index_of(remote, slot);
     uint64_t now = remote_now(remote), took = now - slot->asked.at_ns;
     bool changes = !slot->read, settles = slot->held_asked;
-    INVARIANT(request != NULL && remote->busy > 0); /* R1 of remote.h */
+    INVARIANT(slot_is_busy(slot)); /* R1 of remote.h */
     if (took > remote->status.longest_ns)
         remote->status.longest_ns = took;
     const uint64_t favoured = remote->favoured_txn;
     note_favoured(remote, &slot->asked);
     recording_ended(remote, slot);
     waited_end(&request->waited, now);
-    slots_take_back(remote, slot);
+    slot_take_back(remote, slot);
     direct_release(remote, slot);
     leases_settle(remote, slot);
-    arena_reset(&slot->arena);
-    *slot = (struct slot){.serial = slot->serial, .arena = slot->arena, .astray = slot->astray};
-    remote->free_slots[i / 64] |= UINT64_C(1) << i % 64;
-    remote->busy--;
+    slot_enter(remote, slot, SLOT_FREE);
     serve_waiting(remote);
     if (favoured && !remote->favoured_txn) /* its slot is free too */
         serve_waiting(remote);
@@ -586,9 +569,9 @@ static bool not_now(enum err err)
 
 static void put_off(struct remote *remote, struct slot *slot, uint32_t from)
 {
-    if (!slot->sent || slot->to != from)
+    if (slot->phase != SLOT_SENT || slot->attempts.to != from)
         return;
-    slots_take_back(remote, slot);
+    slot_take_back(remote, slot);
     remote->route.ops->put_off(remote, slot, from);
     try_send(remote, slot, remote_now(remote));
 }
@@ -611,7 +594,7 @@ void slots_answered(struct remote *remote, struct slot *slot, uint32_t from,
         return;
     bool others_may = remote->route.ops->answered(remote, slot, from);
     remote->replied_ns = remote_now(remote);
-    drain_answered(&remote->drain, remote->on_way, slot->payload.len, remote->replied_ns);
+    drain_answered(&remote->drain, remote->on_way, slot->message.payload.len, remote->replied_ns);
     if (unstable_takes_refusal(remote, slot, message)) {
         slots_send(remote);
         return;
@@ -620,7 +603,7 @@ void slots_answered(struct remote *remote, struct slot *slot, uint32_t from,
     answer_take(request, message);
     if (!policy->learn(remote, slot, from, message)) {
         request_again(request);
-        slots_take_back(remote, slot);
+        slot_take_back(remote, slot);
         try_send(remote, slot, remote_now(remote));
         return;
     }
@@ -635,7 +618,8 @@ void slots_answered(struct remote *remote, struct slot *slot, uint32_t from,
 static void fail(struct remote *remote, struct slot *slot)
 {
     enum err none = remote->given_up != OK ? remote->given_up : ERR_TIMEOUT;
-    slot->asked.request->err = slot->tries > 0 && !slot->read && none != ERR_FORKED ? ERR_IO : none;
+    slot->asked.request->err =
+        slot->attempts.count > 0 && !slot->read && none != ERR_FORKED ? ERR_IO : none;
     if (remote->policy->failed)
         remote->policy->failed(remote, &slot->asked.request->op);
     leases_astray(remote, slot);
@@ -663,7 +647,7 @@ void slots_refuse_fenced(struct remote *remote)
     }
     for (uint32_t i = 0; i < remote->slot_count; i++) {
         struct slot *slot = &remote->slots[i];
-        if (!slot->asked.request || slot->tries > 0 || slot->asked.order > last ||
+        if (!slot_is_busy(slot) || slot->attempts.count > 0 || slot->asked.order > last ||
             !is_fenced(remote, &slot->asked.request->op))
             continue;
         slot->asked.request->err = ERR_LOCK_LOST;
@@ -695,15 +679,14 @@ void slots_new_session(struct remote *remote)
         struct slot *slot = &remote->slots[i];
         slot->serial = 0;
         slot->held_asked = false;
-        if (slot->asked.request && (slot->read || slot->tries == 0)) {
-            arena_reset(&slot->arena);
-            slot->head = slot->payload = (struct bytes){NULL, 0};
-            slot->tries = 0;
+        if (slot_is_busy(slot) && (slot->read || slot->attempts.count == 0)) {
+            slot_drop_message(remote, slot);
+            slot->attempts.count = 0;
         }
     }
     for (uint32_t i = 0; i < remote->slot_count; i++) {
         struct slot *slot = &remote->slots[i];
-        if (slot->asked.request && (slot->tries > 0 || slot->asked.sequence) &&
+        if (slot_is_busy(slot) && (slot->attempts.count > 0 || slot->asked.sequence) &&
             slot->asked.order <= last)
             fail(remote, slot);
     }
@@ -718,7 +701,7 @@ void slots_give_up(struct remote *remote)
         asked.request->done(asked.request);
     }
     for (uint32_t i = 0; i < remote->slot_count; i++)
-        if (remote->slots[i].asked.request)
+        if (slot_is_busy(&remote->slots[i]))
             fail(remote, &remote->slots[i]);
     syncs_end(remote);
     tell_room(remote);
@@ -738,17 +721,17 @@ static bool too_long(const struct remote *remote, const struct asked *asked, uin
 /* A request that is still crossing a slow link, or whose answer is, is not late. */
 static void note_progress(struct remote *remote, struct slot *slot, uint64_t now)
 {
-    struct slot_progress *progress = &slot->progress;
-    bool advanced = transfer_advanced(&progress->transfer, remote->net);
-    if (!transfer_answering(&progress->transfer, remote->net) && !advanced)
+    struct slot_flight *flight = &slot->flight;
+    bool advanced = transfer_advanced(&flight->transfer, remote->net);
+    if (!transfer_answering(&flight->transfer, remote->net) && !advanced)
         return;
-    uint64_t due = now + progress->wait_ns;
+    uint64_t due = now + flight->wait_ns;
     if (advanced) /* the replicas have it before them */
-        due += drain_takes_ns(&remote->drain, slot->payload.len);
-    if (slot->due_ns < due)
-        slot->due_ns = due;
-    progress->moved_ns = remote->drain.moved_ns = remote->asked_ns = now;
-    if (remote->route.ops->speaks(remote, slot->to))
+        due += drain_takes_ns(&remote->drain, slot->message.payload.len);
+    if (flight->timeout_ns < due)
+        flight->timeout_ns = due;
+    slot->attempts.moved_ns = remote->drain.moved_ns = remote->asked_ns = now;
+    if (remote->route.ops->speaks(remote, slot->attempts.to))
         remote->route.heard_ns = now;
 }
 
@@ -774,16 +757,17 @@ void slots_tick(struct remote *remote, uint64_t now)
     give_up_waiting(remote);
     for (uint32_t i = 0; i < remote->slot_count; i++) {
         struct slot *slot = &remote->slots[i];
-        if (!slot->asked.request)
+        if (!slot_is_busy(slot))
             continue;
-        if (slot->sent)
+        if (slot->phase == SLOT_SENT)
             note_progress(remote, slot, now);
         if (remote->policy->waits)
             remote->policy->waits(remote, slot, now);
-        if (too_long(remote, &slot->asked, slot->progress.moved_ns))
+        if (too_long(remote, &slot->asked, slot->attempts.moved_ns))
             fail(remote, slot);
-        else if (slot->sent && now >= slot->due_ns && remote->route.ops->late(remote, slot))
-            slots_take_back(remote, slot);
+        else if (slot->phase == SLOT_SENT && now >= slot->flight.timeout_ns &&
+                 remote->route.ops->late(remote, slot))
+            slot_take_back(remote, slot);
     }
     syncs_tick(remote, now);
     causal_wait_tick(remote, now);
@@ -794,7 +778,7 @@ uint32_t slots_mark_asked(struct remote *remote)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < remote->slot_count; i++) {
-        remote->slots[i].held_asked = remote->slots[i].asked.request != NULL;
+        remote->slots[i].held_asked = slot_is_busy(&remote->slots[i]);
         count += remote->slots[i].held_asked;
     }
     return count;

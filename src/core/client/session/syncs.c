@@ -55,7 +55,7 @@ static uint64_t oldest_change(const struct remote *remote, uint64_t file)
         return 0; /* W6 */
     for (uint32_t i = 0; i < remote->slot_count; i++) {
         const struct slot *slot = &remote->slots[i];
-        if (slot->asked.request && !slot->read && slot->asked.order < oldest &&
+        if (slot_is_busy(slot) && !slot->read && slot->asked.order < oldest &&
             covers(remote, file, &slot->asked))
             oldest = slot->asked.order;
     }
@@ -91,7 +91,7 @@ void syncs_note(struct remote *remote, const struct slot *slot)
         unstable_is_own(remote, slot->asked.request) ||
         fs_settles(slot->asked.request->op.code)) /* W5 */
         return;
-    if (!slot->read && (!durable || slot->inherited))
+    if (!slot->read && (!durable || slot->identity.inherited))
         remote->changes++;
     if (slot->read && durable) /* a sync */
         slot->asked.request->err = write_back_error(remote, slot->asked.request);

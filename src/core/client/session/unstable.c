@@ -245,7 +245,7 @@ void unstable_answered(struct remote *remote, const struct slot *slot)
     struct unstable_file *file = find_locked(remote, request->op.ino);
     const bool changes = !slot->read && !fs_only_reads(&request->op);
     INVARIANT(remote->options.synced && !unstable_is_own(remote, request));
-    if (slot->asked.durable && !slot->inherited) {
+    if (slot->asked.durable && !slot->identity.inherited) {
         if (changes && file && request->result.attr.ino == file->ino)
             advance_base(all, file, request->result.attr);
         drop_synced(remote);
@@ -314,11 +314,11 @@ static void begin_probes(struct remote *remote)
 {
     for (struct slot *slot = remote->slots; slot < remote->slots + remote->slot_count; slot++) {
         const struct request *request = slot->asked.request;
-        if (!request || !slot->tries || request->op.txn || fs_only_reads(&request->op) ||
-            unstable_is_own(remote, request))
+        if (!slot_is_busy(slot) || !slot->attempts.count || request->op.txn ||
+            fs_only_reads(&request->op) || unstable_is_own(remote, request))
             continue;
         const struct unstable_file *file = find_locked(remote, request->op.ino);
-        slot->probes |= file && file->state == FILE_UNCHECKED;
+        slot->identity.probes |= file && file->state == FILE_UNCHECKED;
     }
 }
 
@@ -362,7 +362,7 @@ bool unstable_is_own(const struct remote *remote, const struct request *request)
 
 bool unstable_delays(const struct remote *remote, const struct slot *slot)
 {
-    return remote->unstable.resending && !slot->probes &&
+    return remote->unstable.resending && !slot->identity.probes &&
            !unstable_is_own(remote, slot->asked.request);
 }
 
@@ -370,7 +370,7 @@ void unstable_describe(const struct remote *remote, const struct slot *slot,
                        struct message *request)
 {
     struct message_resume *resume = &request->request.resume;
-    if (slot->probes) {
+    if (slot->identity.probes) {
         resume->replay = REPLAY_NEVER;
     } else if (unstable_is_own(remote, slot->asked.request) && remote->unstable.asked_change &&
                resume->replay == REPLAY_NONE) {
@@ -381,12 +381,12 @@ void unstable_describe(const struct remote *remote, const struct slot *slot,
 
 bool unstable_takes_refusal(struct remote *remote, struct slot *slot, const struct message *reply)
 {
-    if (!slot->probes || reply->err != ERR_LOCK_LOST)
+    if (!slot->identity.probes || reply->err != ERR_LOCK_LOST)
         return false;
-    slots_take_back(remote, slot);
-    slot->head = (struct bytes){NULL, 0};
-    slot->tries = 0;
-    slot->probes = slot->inherited = false;
+    slot_take_back(remote, slot);
+    slot_drop_message(remote, slot);
+    slot->attempts.count = 0;
+    slot->identity.probes = slot->identity.inherited = false;
     return true;
 }
 
@@ -464,7 +464,7 @@ static void ask(struct remote *remote, struct unstable_file *file)
 static bool is_probing(const struct remote *remote)
 {
     for (uint32_t i = 0; i < remote->slot_count; i++)
-        if (remote->slots[i].probes)
+        if (remote->slots[i].identity.probes)
             return true;
     return false;
 }
