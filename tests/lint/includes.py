@@ -4,6 +4,8 @@
 
 A header with `private` in its name belongs to its folder and the folders below it. A module is a folder of src, of src/core, src/io,
 src/node or src/core/replica, with the folders below it.
+
+The files of the primary-backup engine include its private.h, with which the compiler refuses a comparison of timestamps.
 """
 import graphlib
 import os
@@ -14,6 +16,8 @@ from lint import tracked
 
 DIVIDED = ('core', 'io', 'node', 'core/replica')
 DISPATCH = 'core/replica/manager.c'  # chooses the engine
+ENGINE = 'core/replica/primary_backup'
+MAY_COMPARE = ('oplog.c', 'window.c', 'quorum/votes.c', 'active/')  # the log, the order of elections, and versions of objects
 
 
 def module_of(path):
@@ -39,6 +43,13 @@ def problems(includes):
         yield 'a cycle of modules: ' + '; '.join(example[pair] for pair in zip(cycle[1:], cycle))
 
 
+def unguarded(includes):
+    sources = {path for path, _ in includes if path.startswith(f'{ENGINE}/') and path.endswith('.c')}
+    for path in sorted(sources - {path for path, header in includes if header == f'{ENGINE}/private.h'}):
+        if not path.removeprefix(f'{ENGINE}/').startswith(MAY_COMPARE):
+            yield f'src/{path}: it must include {ENGINE}/private.h'
+
+
 def includes_in(top):
     for path in tracked(top):
         if path.startswith('src/') and path.endswith(('.c', '.h')):
@@ -49,7 +60,9 @@ def includes_in(top):
 def main(top):
     for wrong in ([('cli/a.c', 'core/fs/private.h')], [('core/fs/a.c', 'core/txn/b.h'), ('core/txn/b.c', 'core/fs/a.h')]):
         assert list(problems(wrong)), f'the check misses {wrong}'
-    found = list(problems(includes_in(top)))
+    assert list(unguarded([(f'{ENGINE}/a.c', f'{ENGINE}/state.h')])), 'the check misses a file without private.h'
+    includes = list(includes_in(top))
+    found = [*problems(includes), *unguarded(includes)]
     print(*found, sep='\n')
     return 1 if found else 0
 

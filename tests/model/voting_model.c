@@ -237,16 +237,16 @@ static uint8_t reached(const struct world *world, enum who_votes who, const uint
     const struct seats *sets[] = {&world->seats, &world->next};
     uint64_t all = UINT64_MAX;
     for (int set = 0; set < 2; set++) {
-        struct stamp held[GROUP_MAX] = {{0, 0}};
+        uint64_t held[GROUP_MAX] = {0};
         if (who == (set ? FIRST : NEXT) || (who == BOTH && !set && MUTANT(new_voters_alone)))
             continue;
         for (uint32_t i = 0; i < sets[set]->count; i++) {
             uint32_t node = sets[set]->of[i].node;
-            held[i].time = has[node - 1];
-            if (node == world->loses && MUTANT(new_disk_is_old) && has[REPLICAS - 1] > held[i].time)
-                held[i].time = has[REPLICAS - 1]; /* VP3 */
+            held[i] = has[node - 1];
+            if (node == world->loses && MUTANT(new_disk_is_old) && has[REPLICAS - 1] > held[i])
+                held[i] = has[REPLICAS - 1]; /* VP3 */
         }
-        uint64_t here = seats_reach(sets[set], held, enough(sets[set])).time;
+        uint64_t here = seats_reach(sets[set], held, enough(sets[set]));
         all = here < all ? here : all;
     }
     return (uint8_t)all;

@@ -31,6 +31,8 @@
     X(proposal_outlives_fence, "a primary's proposal from before its fence ends that fence")       \
     X(fenced_supplies_records, "a fenced member's records of an earlier term are committed")       \
     X(replaced_primary_reads_on, "a primary without members does not ask whether it was replaced") \
+    X(equal_stamps_match, "a record of another timeline counts as the one with its timestamp")     \
+    X(transfer_trusts_stamps, "a state transfer keeps objects of a fork that have equal stamps")   \
     X(outdated_home_stays_alone, "a replica whose home is outdated proposes a view of itself "     \
                                  "alone")
 

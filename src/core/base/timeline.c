@@ -64,26 +64,38 @@ uint64_t timeline_of(struct timeline_position position)
     return path.count ? path.stretches[0].timeline : 0;
 }
 
-/* Of two positions whose newest common timeline ends for them at these offsets. */
-static enum timeline_relation relate(uint64_t a, uint64_t a_end, uint64_t b, uint64_t b_end)
-{
-    const uint64_t common = a_end < b_end ? a_end : b_end;
-    INVARIANT(common <= a && common <= b);
-    if (a == common)
-        return b == common ? TIMELINE_EQUAL : TIMELINE_ANCESTOR; /* TL1 */
-    return b == common ? TIMELINE_DESCENDANT : TIMELINE_FORKED;
-}
-
-enum timeline_relation timeline_compare(struct timeline_position a, struct timeline_position b)
+/* The last offset that both have. False: they have no known timeline in common. */
+static bool find_common(struct timeline_position a, struct timeline_position b, uint64_t *common)
 {
     struct path of_a, of_b;
     trace(a, &of_a);
     trace(b, &of_b);
     for (const struct stretch *x = of_a.stretches; x < of_a.stretches + of_a.count; x++)
         for (const struct stretch *y = of_b.stretches; y < of_b.stretches + of_b.count; y++)
-            if (x->timeline == y->timeline)
-                return relate(a.offset, x->end, b.offset, y->end);
-    return TIMELINE_UNKNOWN; /* TL3 */
+            if (x->timeline == y->timeline) {
+                *common = x->end < y->end ? x->end : y->end;
+                return true;
+            }
+    return false;
+}
+
+enum timeline_relation timeline_compare(struct timeline_position a, struct timeline_position b)
+{
+    uint64_t common;
+    if (!find_common(a, b, &common))
+        return TIMELINE_UNKNOWN; /* TL3 */
+    INVARIANT(common <= a.offset && common <= b.offset);
+    if (a.offset == common)
+        return b.offset == common ? TIMELINE_EQUAL : TIMELINE_ANCESTOR; /* TL1 */
+    return b.offset == common ? TIMELINE_DESCENDANT : TIMELINE_FORKED;
+}
+
+uint64_t timeline_fork(struct timeline_position a, struct timeline_position b)
+{
+    uint64_t common = 0;
+    const bool found = find_common(a, b, &common);
+    INVARIANT(found);
+    return common;
 }
 
 /* --- forking --- */

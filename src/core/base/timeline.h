@@ -51,6 +51,8 @@ enum timeline_relation {
 
 /* What `a` is to `b`. */
 enum timeline_relation timeline_compare(struct timeline_position a, struct timeline_position b);
+/* Of two positions that are TIMELINE_FORKED: the last offset that they share. */
+uint64_t timeline_fork(struct timeline_position a, struct timeline_position b);
 /* The timeline that wrote the position's last change; 0: it is not known. */
 uint64_t timeline_of(struct timeline_position position);
 

@@ -14,8 +14,6 @@
 
 #define SIGNATURE_MASK UINT64_C(15)
 #define SIGNATURE      UINT64_C(9)
-#define LANE_MASK      UINT64_C(0x7f0) /* AN4: of the counter, between signature and ID_TAGGED */
-#define COUNTER_MASK   UINT64_C(0xfff)
 
 /* Beside GROUP_OBJECT. Every release takes it for a cached answer that is out of range, and
  * ignores it (clients/answers.c). */
@@ -23,6 +21,11 @@ static const struct object_key ancestry_key = {
     .kind = OBJECT_SESSION, .ino = 0, .sub = UINT64_C(0xfffffffa)};
 
 /* --- reading --- */
+
+struct object_key ancestry_object(void)
+{
+    return ancestry_key;
+}
 
 bool object_is_ancestry(const struct object_key *key)
 {
@@ -54,7 +57,6 @@ void ancestry_of_store(struct store *store, struct ancestry *out)
 
 struct timeline_writer {
     struct stamp last; /* of its last record */
-    uint64_t lane;     /* AN4 */
     struct arena arena;
 };
 
@@ -73,12 +75,9 @@ void timeline_writer_free(struct timeline_writer *writer)
     free(writer);
 }
 
-struct stamp timeline_next_stamp(const struct timeline_writer *writer, struct hlc *clock,
-                                 uint64_t wall_ns)
+struct stamp timeline_next_stamp(struct hlc *clock, uint64_t wall_ns)
 {
     const uint64_t least = hlc_next(clock, wall_ns).time;
-    if (!(least & COUNTER_MASK))
-        clock->last.time += writer->lane;
     clock->last.time += (SIGNATURE - least) & SIGNATURE_MASK;
     INVARIANT(clock->last.time >= least && stamp_may_have_timeline(clock->last));
     return clock->last;
@@ -94,9 +93,7 @@ void timeline_prepare(struct timeline_writer *writer, struct env *env, struct st
     ancestry_of_store(store, &ancestry);
     if (MUTANT(restart_continues_timeline) && ancestry.count)
         return;
-    const uint64_t random = env->ops->random(env);
-    writer->lane = random & LANE_MASK;
-    ancestry_fork(&ancestry, last.time, random);
+    ancestry_fork(&ancestry, last.time, env->ops->random(env));
     arena_reset(&writer->arena);
     struct write *items = ARENA_ARRAY(&writer->arena, struct write, writes->count + 1);
     if (writes->count)

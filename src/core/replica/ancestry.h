@@ -10,8 +10,6 @@
  *   AN2  The first record of a timeline writes the ancestry. No record is written for that alone.
  *   AN3  The records of a timeline have the node of its first, and a signature in the counter of
  *        their stamps. Any other record is on no timeline, and the next one has no parent (TL3).
- *   AN4  Each timeline begins the counter of a microsecond at one of 128 values. A node and its
- *        clone have one number, and followers take equal stamps for the same record.
  *
  * AN3 exists for releases before 0.6, whose primaries continue a log without AN1. Such a primary
  * may have the same node number in another cell. It produces the signature only while its clock is
@@ -30,6 +28,7 @@ void ancestry_of_store(struct store *store, struct ancestry *out);
 void ancestry_up_to(struct store *store, struct stamp last, struct ancestry *out);
 /* False: a record with this stamp is on no timeline, whatever ancestry was known before it. */
 bool stamp_may_have_timeline(struct stamp stamp);
+struct object_key ancestry_object(void);
 bool object_is_ancestry(const struct object_key *key);
 
 /* --- for the executor --- */
@@ -38,9 +37,8 @@ struct timeline_writer;
 
 struct timeline_writer *timeline_writer_new(void);
 void timeline_writer_free(struct timeline_writer *writer); /* may be NULL */
-/* As hlc_next (AN3, AN4); after timeline_prepare. */
-struct stamp timeline_next_stamp(const struct timeline_writer *writer, struct hlc *clock,
-                                 uint64_t wall_ns);
+/* As hlc_next (AN3). */
+struct stamp timeline_next_stamp(struct hlc *clock, uint64_t wall_ns);
 /* Adds to the writes of the next record what AN2 requires. They are valid until the next call. */
 void timeline_prepare(struct timeline_writer *writer, struct env *env, struct store *store,
                       struct write_set *writes);

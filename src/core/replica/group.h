@@ -5,7 +5,7 @@
  * repair/, which asks a little more (repair.h).
  *
  * A replica *leads* while it coordinates the requests of clients: with `replicate = primary` that
- * is the primary. The time for which it does so without a break is a reign.
+ * is the primary. The time for which it does so without a break is a term.
  */
 #ifndef PACTFS_REPLICA_GROUP_H
 #define PACTFS_REPLICA_GROUP_H
@@ -84,16 +84,16 @@ struct group {
     struct arena arena;     /* of the message that is being sent */
 
     struct view view;
-    uint32_t wanted;            /* so many replicas the volume shall have; 0: not known */
-    uint64_t reign, reign_from; /* its count; the number of its first view */
-    struct stamp committed;     /* cannot be lost while a member is left */
-    struct stamp stable;        /* committed, and on the disk of every member */
+    uint32_t wanted;          /* so many replicas the volume shall have; 0: not known */
+    uint64_t term, term_from; /* its count; the number of its first view */
+    struct stamp committed;   /* cannot be lost while a member is left */
+    struct stamp stable;      /* committed, and on the disk of every member */
     struct stamp held; /* nobody is heard, and the store can show this state, which is committed */
     bool waits_for_copies; /* a change is answered when it is stable, too */
     bool whole;            /* the store is the volume as it was at its last stamp */
     bool yields, yielded;  /* another replica is to lead; it has been proposed */
     bool stopping;
-    bool rescued; /* this reign continues from a replica that had left the view */
+    bool rescued; /* this term continues from a replica that had left the view */
     bool exports; /* the volume is being copied to another cell */
 };
 

@@ -210,7 +210,7 @@ struct stamp replica_next_record(struct replica *replica, struct write_set *writ
     if (!replica->timeline)
         return hlc_next(&replica->clock, wall_ns);
     timeline_prepare(replica->timeline, replica->env, replica->store, writes);
-    const struct stamp stamp = timeline_next_stamp(replica->timeline, &replica->clock, wall_ns);
+    const struct stamp stamp = timeline_next_stamp(&replica->clock, wall_ns);
     INVARIANT(stamp.time > store_last_stamp(replica->store).time); /* it is an offset */
     return stamp;
 }

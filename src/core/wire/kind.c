@@ -73,30 +73,34 @@ LAYOUT(watch, CLIENT, SAME(serial), SAME(body), AS(watch.op, op), SAME(scopes));
 LAYOUT(closes, CLIENT, SAME(serial), SAME(body), AS(closes.count, count),
        AS(closes.watched, watched), SAME(scopes));
 LAYOUT(heartbeat, AS(heartbeat.view, view), AS(heartbeat.sent_ns, serial),
-       AS(heartbeat.committed, stamp), AS(heartbeat.last, last), AS(heartbeat.life, life),
+       AS(heartbeat.committed, stamp), AS(heartbeat.last, last), AS(heartbeat.incarnation, life),
        AS(heartbeat.margin_ns, session), AS(heartbeat.full_places, space.limits),
        AS(heartbeat.reads_from_ns, lease.epoch), AS(heartbeat.reads_for_ns, lease.left_ns),
-       AS(heartbeat.answer_us, count), AS(heartbeat.quiet, end), AS(heartbeat.must_join, forgot));
-LAYOUT(position, AS(position.durable, stamp), AS(position.last, last), AS(position.life, life),
-       AS(position.whole, whole), AS(position.keeps_data, caches),
+       AS(heartbeat.answer_us, count), AS(heartbeat.quiet, end), AS(heartbeat.must_join, forgot),
+       AS(heartbeat.timeline, position.timeline));
+LAYOUT(position, AS(position.durable, stamp), AS(position.last, last),
+       AS(position.incarnation, life), AS(position.whole, whole), AS(position.keeps_data, caches),
        AS(position.space.total, space.total), AS(position.space.left, space.left),
        AS(position.space.state, space.state), AS(position.space.counts_quotas, space.limits),
        AS(position.sent_ns, serial), AS(position.clock_ns, lease.epoch),
-       AS(position.contents, contents), AS(position.pause_ns, pause_ns));
+       AS(position.contents, contents), AS(position.pause_ns, pause_ns),
+       AS(position.timeline, position.timeline));
 LAYOUT(record, SAME(session), SAME(slot), SAME(serial), SAME(payload), AS(record.before, before),
        AS(record.stamp, stamp), AS(record.committed, last), AS(record.head, head),
-       AS(record.durable, durable), AS(record.later, end), AS(record.omitted_bytes, omitted.bytes));
+       AS(record.durable, durable), AS(record.later, end), AS(record.omitted_bytes, omitted.bytes),
+       AS(record.timeline, position.timeline));
 LAYOUT(flush, AS(flush.last, last), AS(flush.forgot, forgot), AS(flush.gapless, whole),
-       AS(flush.pre_vote, end), AS(flush.newest_view, serial), AS(flush.life, life),
+       AS(flush.pre_vote, end), AS(flush.newest_view, serial), AS(flush.incarnation, life),
        AS(flush.leases_ns, lease.left_ns), AS(flush.fenced, fenced), AS(flush.position, position));
 LAYOUT(resign, AS(resign.leases_ns, lease.left_ns), AS(resign.sent_ns, serial),
-       AS(resign.successor, count), AS(resign.stops_with, stops_with));
+       AS(resign.successor, count), AS(resign.stops_with, stops_with),
+       AS(resign.timeline, position.timeline));
 LAYOUT(take_over, AS(take_over.view, view), AS(take_over.leases_ended, whole));
 LAYOUT(sync, CLIENT, AS(sync.stamp, stamp));
 LAYOUT(witness, SAME(body), AS(witness.last, stamp), AS(witness.committed, last),
        AS(witness.ancestry, position.ancestry));
 LAYOUT(snapshot, AS(snapshot.at, stamp), AS(snapshot.left_out, before),
-       AS(snapshot.kept_from, kept_from));
+       AS(snapshot.kept_from, kept_from), AS(snapshot.ancestry, position.ancestry));
 LAYOUT(range, SAME(serial), AS(range.at, stamp), AS(range.from, from), AS(range.to, to),
        AS(range.most, count), AS(range.names, names), AS(range.name_count, name_count),
        AS(range.versions, whole));

@@ -314,7 +314,8 @@ struct message_heartbeat {
     struct view view;
     uint64_t sent_ns; /* the primary's clock; 0: it wants no answer */
     struct stamp committed, last;
-    uint64_t life;          /* the receiver's incarnation, as far as the primary knows */
+    uint64_t timeline;      /* of `last`, here and below; 0: it is not known, or from release 0.6 */
+    uint64_t incarnation;   /* the receiver's, as far as the primary knows */
     uint64_t margin_ns;     /* that its failure detector adds to timeouts */
     uint64_t full_places;   /* a bit for each replica without space */
     uint64_t reads_from_ns; /* the receiver may answer reads from this time of its own clock */
@@ -334,7 +335,8 @@ enum wire_contents {
 /* HEARD, ACK, JOIN */
 struct message_position {
     struct stamp durable, last; /* the newest records that are synced, and received */
-    uint64_t life;              /* the sender's incarnation: replica/primary_backup/durability.c */
+    uint64_t timeline;
+    uint64_t incarnation;       /* the sender's: replica/primary_backup/durability.c */
     bool whole;                 /* its store is not torn */
     bool keeps_data;            /* an offline client keeps a request's data until the reply */
     uint32_t contents;          /* enum wire_contents */
@@ -347,6 +349,7 @@ struct message_position {
 /* If the envelope names a request of the receiver, the payload is left out: it is that data. */
 struct message_record {
     struct stamp before, stamp, committed;
+    uint64_t timeline;      /* of `before`; or 0 */
     struct bytes head;      /* an encoded Record */
     bool durable;           /* a client waits for the sync */
     bool later;             /* nobody waits for it yet */
@@ -361,9 +364,9 @@ struct message_flush {
     bool gapless;      /* FLUSHED: it has sent all that the candidate lacks */
     bool pre_vote;
     uint64_t newest_view; /* voting: that of `last`; in a refusal, the one that it has promised */
-    uint64_t life;        /* of a voter's store; else the candidate's, which FLUSHED repeats */
+    uint64_t incarnation; /* of a voter's store; else the candidate's, which FLUSHED repeats */
     uint64_t leases_ns;   /* so long client leases may last, for all that a voter knows */
-    struct message_seen position; /* of `last`, if the candidate has forgotten */
+    struct message_seen position; /* of `last` */
 };
 
 struct message_resign {
@@ -371,6 +374,7 @@ struct message_resign {
     uint64_t sent_ns;        /* voting: the primary's clock, if it grants leases */
     uint32_t successor;      /* voting: the preferred one, or 0 */
     struct stamp stops_with; /* it stops, and its whole log is durable up to there; else ZERO */
+    uint64_t timeline;       /* of that record */
 };
 
 struct message_take_over {
@@ -395,6 +399,7 @@ struct message_snapshot {
     struct stamp at;
     uint64_t kept_from;
     struct stamp left_out; /* the donor lacks the volume's snapshots up to here */
+    struct bytes ancestry; /* of `at` (core/base/timeline.h); empty from release 0.6 */
 };
 
 /* DIGEST, KEYS */

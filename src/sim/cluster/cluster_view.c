@@ -94,7 +94,7 @@ static bool is_fenced_candidate(const struct cluster_node *node)
     if (!node->base.up || !node->base.manager)
         return false;
     rm_status(node->base.manager, &status);
-    return status.fenced && primary_part(node->base.manager) == PART_CANDIDATE;
+    return status.fenced && primary_role(node->base.manager) == ROLE_CANDIDATE;
 }
 
 bool cluster_has_other(struct cluster *cluster, const struct cluster_node *node)

@@ -23,9 +23,9 @@ static void trigger_if(struct observer *o, bool happens, enum trigger event,
 
 /* --- one replica --- */
 
-static bool becomes(const struct observed *was, const struct observed *r, enum primary_part part)
+static bool becomes(const struct observed *was, const struct observed *r, enum replica_role role)
 {
-    return was->probe.part != part && r->probe.part == part;
+    return was->probe.role != role && r->probe.role == role;
 }
 
 static bool has_answered_flush(const struct observed *was, const struct observed *r)
@@ -36,19 +36,19 @@ static bool has_answered_flush(const struct observed *was, const struct observed
 static void note_triggers(struct observer *o, const struct observed *was, const struct observed *r)
 {
     const struct primary_probe *a = &was->probe, *b = &r->probe;
-    trigger_if(o, b->part == PART_PRIMARY && was->last != r->last, TRIGGER_RECORD, r);
-    trigger_if(o, becomes(was, r, PART_CANDIDATE), TRIGGER_CANDIDACY, r);
+    trigger_if(o, b->role == ROLE_PRIMARY && was->last != r->last, TRIGGER_RECORD, r);
+    trigger_if(o, becomes(was, r, ROLE_CANDIDATE), TRIGGER_CANDIDACY, r);
     trigger_if(o, has_answered_flush(was, r), TRIGGER_FLUSH, r);
     trigger_if(o, a->proposal == PROPOSAL_NONE && b->proposal != PROPOSAL_NONE, TRIGGER_PROPOSAL,
                r);
-    trigger_if(o, becomes(was, r, PART_PRIMARY), TRIGGER_REIGN, r);
+    trigger_if(o, becomes(was, r, ROLE_PRIMARY), TRIGGER_REIGN, r);
     trigger_if(o, !a->serves && b->serves, TRIGGER_SERVICE, r);
     trigger_if(o, !a->yields && b->yields, TRIGGER_HAND_OVER, r);
     trigger_if(o, !a->resigned && b->resigned, TRIGGER_RESIGNATION, r);
     trigger_if(o, r->env != was->env, TRIGGER_START, r);
     trigger_if(o, !a->fenced && b->fenced, TRIGGER_FENCE, r);
     trigger_if(o, a->fenced && !b->fenced, TRIGGER_RECOVERY, r);
-    trigger_if(o, becomes(was, r, PART_JOINING), TRIGGER_JOIN, r);
+    trigger_if(o, becomes(was, r, ROLE_JOINING), TRIGGER_JOIN, r);
     trigger_if(o, a->whole && !b->whole, TRIGGER_TRANSFER, r);
     trigger_if(o, !a->whole && b->whole, TRIGGER_TRANSFERRED, r);
 }
@@ -72,7 +72,7 @@ static void note_proposal(struct observer *o, const struct observed *was, const 
                                                                  : SITUATION_UNSURE_LOST);
     count_if(o, b->proposal == PROPOSAL_REPEATED && is_decided, SITUATION_REPETITION_REFUSED);
     count_if(
-        o, a->part == PART_PRIMARY && b->part != PART_PRIMARY && a->proposed.count > o->view.count,
+        o, a->role == ROLE_PRIMARY && b->role != ROLE_PRIMARY && a->proposed.count > o->view.count,
         SITUATION_CHANGE_IN_JOIN);
 }
 
@@ -84,13 +84,13 @@ void note_replica(struct observer *o, const struct observed *was, const struct o
         return;
     note_triggers(o, was, r);
     count_if(o,
-             b->part == PART_BACKUP && a->part == PART_BACKUP && b->frozen_until &&
+             b->role == ROLE_BACKUP && a->role == ROLE_BACKUP && b->frozen_until &&
                  was->last != r->last,
              SITUATION_RECORD_AFTER_FLUSH);
-    count_if(o, becomes(was, r, PART_PRIMARY) && earlier_holder(o, r), SITUATION_REIGN_IN_LEASE);
+    count_if(o, becomes(was, r, ROLE_PRIMARY) && earlier_holder(o, r), SITUATION_REIGN_IN_LEASE);
     count_if(o, !a->yields && b->yields && earlier_holder(o, r), SITUATION_HAND_OVER_IN_LEASE);
     count_if(o, r->env != was->env && has_granted(o, r), SITUATION_RESTART_IN_LEASE);
-    count_if(o, b->stopping && b->part == PART_LOOKING, SITUATION_STOP_BEFORE_VIEW);
+    count_if(o, b->stopping && b->role == ROLE_STARTING, SITUATION_STOP_BEFORE_VIEW);
     count_if(o, has_answered_flush(was, r) && b->primary == r->number, SITUATION_PRIMARY_FLUSHES);
 }
 
@@ -130,12 +130,12 @@ void note_all(struct observer *o)
     uint32_t candidates = 0, members = 0, fenced = 0;
     EACH_REPLICA (o, r) {
         const bool is_member = r->env && view_has(&o->view, r->number);
-        candidates += r->probe.part == PART_CANDIDATE;
+        candidates += r->probe.role == ROLE_CANDIDATE;
         members += is_member;
         fenced += is_member && r->probe.fenced;
-        count_if(o, r->probe.fenced && r->probe.part == PART_CANDIDATE, SITUATION_FENCED_CANDIDATE);
+        count_if(o, r->probe.fenced && r->probe.role == ROLE_CANDIDATE, SITUATION_FENCED_CANDIDATE);
         count_if(o, r->probe.fenced && has_unique_record(o, r), SITUATION_FENCED_LONGEST);
-        if (o->has_views && r->probe.part == PART_PRIMARY && r->probe.view == o->view.number)
+        if (o->has_views && r->probe.role == ROLE_PRIMARY && r->probe.view == o->view.number)
             note_divergence(o, r);
     }
     count_if(o, candidates > 1, SITUATION_TWO_CANDIDATES);
@@ -162,12 +162,12 @@ void observer_node_hears(struct observer *o, uint32_t node, uint32_t from, const
 void observer_node_loses(struct observer *o, uint32_t node)
 {
     STATIC_ASSERT(SITUATION_BROKEN_PRIMARY - SITUATION_BROKEN_LOOKING ==
-                      PART_PRIMARY - PART_LOOKING,
+                      ROLE_PRIMARY - ROLE_STARTING,
                   "a situation for each role, in their order");
     const struct observed *r = o ? replica_of(o, node) : NULL;
     if (r && r->env)
         run_situation(o->run,
-                      (enum situation)(SITUATION_BROKEN_LOOKING + r->probe.part - PART_LOOKING));
+                      (enum situation)(SITUATION_BROKEN_LOOKING + r->probe.role - ROLE_STARTING));
 }
 
 void observer_client_heard(struct observer *o, const struct cluster_agent *agent, uint32_t from,
@@ -195,7 +195,7 @@ void observer_client_read(struct observer *o, const struct cluster_agent *agent)
         return;
     const uint32_t index = (uint32_t)(agent - o->cluster->agents);
     const struct observed *grantor = replica_of(o, o->leases[index].grantor.node);
-    count_if(o, grantor && grantor->probe.part != PART_PRIMARY && lease_lasts(o, index),
+    count_if(o, grantor && grantor->probe.role != ROLE_PRIMARY && lease_lasts(o, index),
              SITUATION_READ_AFTER_GRANTOR);
 }
 
@@ -205,15 +205,15 @@ static bool has_role(const struct observer *o, const struct observed *r, enum vi
 {
     switch (victim) {
     case VICTIM_PRIMARY:
-        return o->has_views ? r->number == o->view.primary : r->probe.part == PART_PRIMARY;
+        return o->has_views ? r->number == o->view.primary : r->probe.role == ROLE_PRIMARY;
     case VICTIM_FORMER:
         return r->number == o->former;
     case VICTIM_CANDIDATE:
-        return r->probe.part == PART_CANDIDATE;
+        return r->probe.role == ROLE_CANDIDATE;
     case VICTIM_BACKUP:
-        return r->probe.part == PART_BACKUP;
+        return r->probe.role == ROLE_BACKUP;
     case VICTIM_JOINER:
-        return r->probe.part == PART_JOINING;
+        return r->probe.role == ROLE_JOINING;
     default:
         return false;
     }

@@ -126,7 +126,7 @@ static void check_fence(struct observer *o, const struct observed *was, struct o
         !o->view_went_back)
         BROKEN(o, "OV7: the fence of node %u ends, but it lacks acknowledged records", r->index);
     if (r->excused && holds(o, r->durable, o->acknowledged) && !r->probe.forgot &&
-        !r->probe.fenced && r->probe.view == o->view.number && r->probe.part != PART_JOINING &&
+        !r->probe.fenced && r->probe.view == o->view.number && r->probe.role != ROLE_JOINING &&
         !restarts_fenced(o, r))
         r->excused = false;
 }
@@ -135,7 +135,7 @@ void check_replica(struct observer *o, const struct observed *was, const struct 
 {
     if (!r->env)
         return;
-    if (r->probe.part == PART_PRIMARY && !r->probe.outwaits)
+    if (r->probe.role == ROLE_PRIMARY && !r->probe.outwaits)
         advance_chain(o, r);
     if (judges_members(o))
         check_followers(o, r);

@@ -42,8 +42,8 @@ const struct cluster_agent *earlier_holder(const struct observer *o, const struc
 {
     for (uint32_t i = 0; i < o->cluster->agent_count; i++) {
         const struct observed_lease *lease = &o->leases[i];
-        const bool is_earlier = r->probe.part == PART_PRIMARY
-                                    ? lease->grantor.view < r->probe.reign_from
+        const bool is_earlier = r->probe.role == ROLE_PRIMARY
+                                    ? lease->grantor.view < r->probe.term_from
                                     : lease->at_ns < r->since_ns;
         if (lease->grantor.node && is_earlier && lease_lasts(o, i))
             return &o->cluster->agents[i];
@@ -87,9 +87,9 @@ static bool is_same(struct stamp a, struct stamp b)
 static void probe_process(struct observer *o, struct observed *r, const struct sim_node *node)
 {
     const struct stamp last = r->probe.last, durable = r->probe.durable;
-    const uint64_t reign_from = r->probe.reign_from;
+    const uint64_t term_from = r->probe.term_from;
     primary_probe(node->manager, &r->probe);
-    if (r->env != node->env || reign_from != r->probe.reign_from)
+    if (r->env != node->env || term_from != r->probe.term_from)
         r->since_ns = sim_now(o->run->sim);
     r->env = node->env;
     if (!r->probe.whole) {

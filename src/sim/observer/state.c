@@ -50,8 +50,8 @@ static uint64_t replica_state(const struct observer *o, const struct observed *r
                           p->frozen,
                           p->proposal != PROPOSAL_NONE,
                           p->yields || p->stopping,
-                          p->part == PART_PRIMARY && earlier_holder(o, r)};
-    return with_flags((uint64_t)p->part << 3 | relation_of(o, r), flags,
+                          p->role == ROLE_PRIMARY && earlier_holder(o, r)};
+    return with_flags((uint64_t)p->role << 3 | relation_of(o, r), flags,
                       sizeof flags / sizeof *flags);
 }
 
@@ -68,7 +68,7 @@ static uint64_t with_surroundings(const struct observer *o, const struct observe
         r->probe.proposal != PROPOSAL_NONE && (node->registry_cut || node->registry_held),
         r->env && r->probe.view + 1 < o->view.number,
         o->view.count < o->cluster->contract.least,
-        primary && primary->probe.part == PART_PRIMARY,
+        primary && primary->probe.role == ROLE_PRIMARY,
         primary && primary->env && earlier_holder(o, primary)};
     return with_flags(state, flags, sizeof flags / sizeof *flags);
 }

@@ -144,34 +144,6 @@ static void a_failed_commit_begins_no_timeline(void **unused)
     fixture_free(&f);
 }
 
-static uint64_t time_at_ten_seconds(uint32_t draws)
-{
-    struct fixture f;
-    struct write write = {WRITE_PUT, {OBJECT_SESSION, 5, 5}, .value = text_bytes("reply")};
-    fixture_new(&f, NULL);
-    change(&f, "a");
-    restart(&f, draws);
-    sim_advance(f.sim, UINT64_C(10000000000) - sim_now(f.sim));
-    assert_int_equal(replica_commit(f.replica, &(struct write_set){&write, 1}, true), OK);
-    const uint64_t time = store_last_stamp(f.store).time;
-    fixture_free(&f);
-    return time;
-}
-
-/* AN4. One pair of 128 has equal ones. */
-static void clones_give_other_timestamps_in_the_same_microsecond(void **unused)
-{
-    const uint64_t original = time_at_ten_seconds(0);
-    uint32_t equal = 0;
-    (void)unused;
-    for (uint32_t draws = 1; draws <= 16; draws++) {
-        const uint64_t clone = time_at_ten_seconds(draws);
-        assert_int_equal(clone >> 12, original >> 12);
-        equal += clone == original;
-    }
-    assert_in_range(equal, 0, 2);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -179,7 +151,6 @@ int main(void)
         cmocka_unit_test(a_restored_image_forks),
         cmocka_unit_test(records_of_an_older_release_are_on_no_timeline),
         cmocka_unit_test(a_failed_commit_begins_no_timeline),
-        cmocka_unit_test(clones_give_other_timestamps_in_the_same_microsecond),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

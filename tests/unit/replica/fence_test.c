@@ -23,7 +23,7 @@ static int set_up(void **state)
     m.has_clone = true;
     manager_restart(&m);
     manager_pass(&m, 2 * FAILOVER);
-    assert_int_equal(primary_part(m.manager), PART_PRIMARY);
+    assert_int_equal(primary_role(m.manager), ROLE_PRIMARY);
     *state = &m;
     return 0;
 }
@@ -55,11 +55,11 @@ static uint64_t hear_primary(struct manager *m, uint64_t life, struct stamp last
                  &(struct message){.kind = MESSAGE_HEARTBEAT,
                                    .heartbeat.sent_ns = 1,
                                    .heartbeat.view = m->view,
-                                   .heartbeat.life = life,
+                                   .heartbeat.incarnation = life,
                                    .heartbeat.last = last});
     const struct message *heard = manager_got(m, 2, MESSAGE_HEARD);
     assert_non_null(heard);
-    return heard->position.life;
+    return heard->position.incarnation;
 }
 
 /* M7. The clone may have replaced it within one view. */
@@ -170,9 +170,9 @@ static void fenced_candidate_keeps_yielding_to_a_longer_log(void **state)
     manager_incarnation(m, FENCE_OLD_HOME);
     for (uint32_t turn = 0; turn < 2; turn++) {
         assert_false(takes_over(m));
-        assert_int_equal(primary_part(m->manager), PART_CANDIDATE);
+        assert_int_equal(primary_role(m->manager), ROLE_CANDIDATE);
         manager_give(m, 3, &(struct message){.kind = MESSAGE_FLUSHED, .flush.last = longer});
-        assert_int_equal(primary_part(m->manager), PART_BACKUP);
+        assert_int_equal(primary_role(m->manager), ROLE_BACKUP);
     }
 }
 
@@ -263,10 +263,10 @@ static void primary_serves_until_the_clone_has_a_view(void **state)
     manager_incarnation(m, FENCE_NONE);
     manager_incarnation(m, FENCE_CLONE);
     manager_pass(m, FAILOVER);
-    assert_int_equal(primary_part(m->manager), PART_PRIMARY);
+    assert_int_equal(primary_role(m->manager), ROLE_PRIMARY);
     manager_view(m, m->view.number + 1, SELF, 1u << SELF);
     assert_false(takes_over(m));
-    assert_int_equal(primary_part(m->manager), PART_CANDIDATE);
+    assert_int_equal(primary_role(m->manager), ROLE_CANDIDATE);
 }
 
 static void deposed_primary_is_still_fenced(void **state)
@@ -283,7 +283,7 @@ static void primary_does_not_serve_in_the_view_of_its_clone(void **state)
 {
     struct manager *m = *state;
     manager_view(m, m->view.number + 1, SELF, ALL);
-    assert_int_equal(primary_part(m->manager), PART_CANDIDATE);
+    assert_int_equal(primary_role(m->manager), ROLE_CANDIDATE);
 }
 
 /* Returns the next view, which has this node as its primary. */
@@ -301,7 +301,7 @@ static void backup_does_not_serve_in_the_view_of_its_clone(void **state)
     struct manager *m = *state;
     manager_give(m, 3,
                  &(struct message){.kind = MESSAGE_MOVED, .moved.view = next_view_is_ours(m)});
-    assert_int_equal(primary_part(m->manager), PART_CANDIDATE);
+    assert_int_equal(primary_role(m->manager), ROLE_CANDIDATE);
 }
 
 /* FC3. The registry does not order the changes of two watches. */
@@ -310,9 +310,9 @@ static void appointed_primary_steps_down_when_it_is_fenced(void **state)
     struct manager *m = *state;
     become_backup(m);
     manager_view(m, m->view.number + 1, SELF, ALL);
-    assert_int_equal(primary_part(m->manager), PART_PRIMARY);
+    assert_int_equal(primary_role(m->manager), ROLE_PRIMARY);
     manager_incarnation(m, FENCE_CLONE);
-    assert_int_equal(primary_part(m->manager), PART_CANDIDATE);
+    assert_int_equal(primary_role(m->manager), ROLE_CANDIDATE);
     assert_false(takes_over(m));
 }
 
@@ -321,10 +321,10 @@ static void handover_needs_no_second_view(void **state)
     struct manager *m = *state;
     manager_give(
         m, 2, &(struct message){.kind = MESSAGE_TAKE_OVER, .take_over.view = next_view_is_ours(m)});
-    assert_int_equal(primary_part(m->manager), PART_PRIMARY);
+    assert_int_equal(primary_role(m->manager), ROLE_PRIMARY);
     become_backup(m);
     manager_view(m, m->view.number + 1, SELF, ALL);
-    assert_int_equal(primary_part(m->manager), PART_PRIMARY);
+    assert_int_equal(primary_role(m->manager), ROLE_PRIMARY);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

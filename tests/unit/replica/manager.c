@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "core/replica/primary_backup/private.h"
+#include "core/replica/primary_backup/state.h"
 
 #define STEP (5 * MS)
 
@@ -176,7 +176,7 @@ void manager_view(struct manager *m, uint64_t number, uint32_t primary, uint32_t
     m->revision++;
     assert_true(view_sound(&m->view));
     struct primary *p = primary_of(m->manager);
-    if (!m->has_clone && !p->votes && p->part == PART_PRIMARY && primary == SELF) {
+    if (!m->has_clone && !p->votes && is_primary(p) && primary == SELF) {
         p->proposal.active = true; /* else the view would be a clone's: fence.h, FC3 */
         p->proposal.view = m->view;
         p->fence.proposed = number;
@@ -222,7 +222,7 @@ static void answer(struct manager *m, uint32_t index)
     } else {
         return;
     }
-    back.position.life = m->life[node];
+    back.position.incarnation = m->life[node];
     back.position.space.state = m->space[node];
     back.position.space.total = m->disks[node].total;
     back.position.space.left = m->disks[node].available;

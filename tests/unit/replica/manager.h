@@ -159,5 +159,7 @@ int fence_run(void);
 int outbid_run(void);
 int holdings_run(void);
 int view_change_run(void);
+int oplog_run(void);
+int horizon_run(void);
 
 #endif

@@ -267,17 +267,17 @@ static void follow(struct manager *m)
     m->proposed.number = 0;
 }
 
-static bool part_is(const struct manager *m, enum primary_part part)
+static bool part_is(const struct manager *m, enum replica_role part)
 {
-    return primary_part(m->manager) == part;
+    return primary_role(m->manager) == part;
 }
 
 static void suspect(struct manager *m)
 {
     manager_forget(m);
-    for (int i = 0; i < 200 && !part_is(m, PART_CANDIDATE); i++)
+    for (int i = 0; i < 200 && !part_is(m, ROLE_CANDIDATE); i++)
         manager_pass(m, 10 * MS);
-    assert_true(part_is(m, PART_CANDIDATE));
+    assert_true(part_is(m, ROLE_CANDIDATE));
     assert_non_null(manager_got(m, 3, MESSAGE_FLUSH));
     assert_int_equal(m->proposed.number, 0);
 }
@@ -301,7 +301,7 @@ static void backup_waits_for_the_lease(void **state)
     struct manager *m = *state;
     follow(m);
     manager_pass(m, timing_of(FAILOVER).lease);
-    assert_true(part_is(m, PART_BACKUP));
+    assert_true(part_is(m, ROLE_BACKUP));
     suspect(m);
 }
 
@@ -315,7 +315,7 @@ static void paused_backup_reads_first(void **state)
     sim_advance(m->sim, FAILOVER);
     sim_resume(m->env);
     manager_pass(m, MS);
-    assert_true(part_is(m, PART_BACKUP));
+    assert_true(part_is(m, ROLE_BACKUP));
     suspect(m); /* there was nothing to read */
 }
 
@@ -388,9 +388,9 @@ static void candidate_without_registry(void **state)
     follow(m);
     m->away = true;
     suspect(m);
-    for (int i = 0; i < 300 && part_is(m, PART_CANDIDATE); i++)
+    for (int i = 0; i < 300 && part_is(m, ROLE_CANDIDATE); i++)
         manager_pass(m, 10 * MS);
-    assert_true(part_is(m, PART_BACKUP));
+    assert_true(part_is(m, ROLE_BACKUP));
     manager_forget(m);
     manager_pass(m, FAILOVER);
     assert_null(manager_got(m, 3, MESSAGE_FLUSH));
@@ -804,5 +804,6 @@ int main(int argc, char **argv)
            memory_run() + pasts_run() + stateless_run() + removing_run() + stopping_run() +
            voting_run() + reader_run() + guests_run() + keeping_run() + hosted_run() +
            closed_run() + turns_run() + told_run() + sick_member_run() + starvation_run() +
-           fence_run() + outbid_run() + holdings_run() + view_change_run();
+           fence_run() + outbid_run() + holdings_run() + view_change_run() + oplog_run() +
+           horizon_run();
 }

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "core/replica/primary_backup/private.h"
+#include "core/replica/primary_backup/state.h"
 #include "manager.h"
 
 #define ALL       (1u << SELF | 1u << 2 | 1u << 3)
@@ -30,9 +30,9 @@ static int tear_down(void **state)
     return 0;
 }
 
-static enum primary_part part_of(const struct manager *m)
+static enum replica_role part_of(const struct manager *m)
 {
-    return primary_part(m->manager);
+    return primary_role(m->manager);
 }
 
 /* It was a backup of node 2, and starts anew. */
@@ -51,7 +51,7 @@ static void hear_primary(struct manager *m, uint64_t life)
     struct message heartbeat = {.kind = MESSAGE_HEARTBEAT,
                                 .heartbeat.sent_ns = 1,
                                 .heartbeat.view = m->view,
-                                .heartbeat.life = life,
+                                .heartbeat.incarnation = life,
                                 .heartbeat.last = store_last_stamp(m->store)};
     manager_give(m, 2, &heartbeat);
 }
@@ -61,8 +61,8 @@ static uint64_t own_life(struct manager *m)
     hear_primary(m, 0);
     const struct message *heard = manager_got(m, 2, MESSAGE_HEARD);
     assert_non_null(heard);
-    assert_int_not_equal(heard->position.life, 0);
-    return heard->position.life;
+    assert_int_not_equal(heard->position.incarnation, 0);
+    return heard->position.incarnation;
 }
 
 /* M4: others may have what it has forgotten; it goes on without them only after a long time. */
@@ -71,7 +71,7 @@ static void who_has_forgotten_waits_for_the_others(void **state)
     struct manager *m = *state;
     start_anew(m);
     manager_pass(m, 3 * FAILOVER);
-    assert_int_equal(part_of(m), PART_CANDIDATE);
+    assert_int_equal(part_of(m), ROLE_CANDIDATE);
     assert_int_equal(m->proposed.number, 0);
     manager_pass(m, 4 * FAILOVER);
     assert_int_equal(m->proposed.primary, SELF);
@@ -110,11 +110,12 @@ static void word_of_an_earlier_life(void **state)
     manager_forget(m);
     manager_ask(m, &asked);
     manager_pass(m, HEARTBEAT);
-    struct message ack = {
-        .kind = MESSAGE_ACK, .position.life = 5, .position.last = store_last_stamp(m->store)};
+    struct message ack = {.kind = MESSAGE_ACK,
+                          .position.incarnation = 5,
+                          .position.last = store_last_stamp(m->store)};
     manager_give(m, 2, &ack);
     assert_false(manager_reply(m, &asked, &reply));
-    ack.position.life = 6;
+    ack.position.incarnation = 6;
     manager_give(m, 2, &ack);
     assert_true(manager_reply(m, &asked, &reply));
 }
@@ -231,15 +232,15 @@ static void who_has_more_goes_first(void **state)
     struct manager *m = *state;
     start_anew(m);
     manager_pass(m, 2 * FAILOVER);
-    assert_int_equal(part_of(m), PART_CANDIDATE);
+    assert_int_equal(part_of(m), ROLE_CANDIDATE);
     struct message flush = {
         .kind = MESSAGE_FLUSH, .flush.forgot = true, .flush.last = {.time = 1, .node = 1}};
     manager_give(m, 3, &flush);
-    assert_int_equal(part_of(m), PART_CANDIDATE);
+    assert_int_equal(part_of(m), ROLE_CANDIDATE);
     flush.flush.last = store_last_stamp(m->store);
     flush.flush.last.time++;
     manager_give(m, 3, &flush);
-    assert_int_equal(part_of(m), PART_BACKUP);
+    assert_int_equal(part_of(m), ROLE_BACKUP);
 }
 
 /* What it asks the registry for arrives there, and no answer comes back: others are to go on. */
@@ -255,7 +256,7 @@ static void primary_that_hears_nobody(void **state)
     m->away = true;
     manager_pass(m, FAILOVER * 2);
     assert_int_equal(m->proposed.number, 0);
-    assert_int_equal(primary_part(m->manager), PART_PRIMARY);
+    assert_int_equal(primary_role(m->manager), ROLE_PRIMARY);
     m->away = false;
     manager_pass(m, 5 * FAILOVER); /* it steps down, and nobody takes over */
     assert_false(view_has(&m->view, 2));

@@ -10,7 +10,7 @@ test('quota', executable('quota_test', quota_sources, dependencies: [sim_dep, cm
 quota_instrumented = executable('quota_instrumented', quota_sources, build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])
 # One replica manager, everybody else by hand; and once more with the mutants that this tries.
-manager_sources = files('manager.c', 'manager_locks.c', 'manager_test.c', 'transaction_test.c', 'copying_test.c', 'memory_test.c', 'past_test.c', 'stateless_test.c', 'removing_test.c', 'stopping_test.c', 'voting_test.c', 'reader_test.c', 'guests_test.c', 'keeping_test.c', 'hosted_test.c', 'closed_test.c', 'turns_test.c', 'told_test.c', 'sick_member_test.c', 'starvation_test.c', 'fence_test.c', 'outbid_test.c', 'holdings_test.c', 'view_change_test.c')
+manager_sources = files('manager.c', 'manager_locks.c', 'manager_test.c', 'transaction_test.c', 'copying_test.c', 'memory_test.c', 'past_test.c', 'stateless_test.c', 'removing_test.c', 'stopping_test.c', 'voting_test.c', 'reader_test.c', 'guests_test.c', 'keeping_test.c', 'hosted_test.c', 'closed_test.c', 'turns_test.c', 'told_test.c', 'sick_member_test.c', 'starvation_test.c', 'fence_test.c', 'outbid_test.c', 'holdings_test.c', 'view_change_test.c', 'oplog_test.c', 'horizon_test.c')
 test('replica_manager', executable('replica_manager_test', manager_sources, dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 manager_instrumented = executable('replica_manager_instrumented', manager_sources, build_by_default: false,
   dependencies: [sim_instrumented_dep, cmocka])

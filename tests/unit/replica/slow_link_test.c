@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
- * slow_link_test.c: a replica manager judges peers by their progress: S2, S5 and S6 of
- * primary_backup/stream.c, J8 of clients/write_back.c. The test says what the network reports.
+ * slow_link_test.c: a replica manager judges peers by their progress: S2 and S5 of
+ * primary_backup/stream.c, PE1 of peer.h, J8 of clients/write_back.c. The test says what the
+ * network reports.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -134,7 +135,7 @@ static void busy_link_does_not_excuse_a_dead_disk(void **state)
 /* A primary whose only backup is silent removes it, or steps down. */
 static bool counts_on_backup(const struct manager *m)
 {
-    return primary_part(m->manager) == PART_PRIMARY && view_has(&m->view, BACKUP);
+    return primary_role(m->manager) == ROLE_PRIMARY && view_has(&m->view, BACKUP);
 }
 
 static void delayed_heartbeats_are_excused_for_a_while(void **state)
@@ -198,7 +199,7 @@ static void candidate_waits_for_records_in_transit(void **state)
     flows[3].received = 1;
     manager_view(m, m->view.number + 1, 2, 1u << SELF | 1u << 2 | 1u << 3);
     m->proposed.number = 0;
-    for (int i = 0; i < 200 && primary_part(m->manager) != PART_CANDIDATE; i++)
+    for (int i = 0; i < 200 && primary_role(m->manager) != ROLE_CANDIDATE; i++)
         manager_pass(m, 10 * MS);
     trickle(m, &flows[3].received, 4096, FAILOVER / 2 + 2 * HEARTBEAT);
     assert_int_equal(m->proposed.number, 0);
@@ -217,7 +218,7 @@ static void elected_primary_stays_while_its_link_is_loaded(void **state)
                                .position.last = last,
                                .position.durable = last,
                                .position.whole = true,
-                               .position.life = node};
+                               .position.incarnation = node};
         m->alive[node] = m->takes[node] = true;
         m->life[node] = node;
         m->has[node] = last;
@@ -226,9 +227,9 @@ static void elected_primary_stays_while_its_link_is_loaded(void **state)
     }
     m->alive[2] = m->alive[3] = false;
     trickle(m, &flows[SELF].arrived, 4096, FAILOVER);
-    assert_int_equal(primary_part(m->manager), PART_PRIMARY);
+    assert_int_equal(primary_role(m->manager), ROLE_PRIMARY);
     manager_pass(m, FAILOVER / 2); /* the progress ends */
-    assert_int_not_equal(primary_part(m->manager), PART_PRIMARY);
+    assert_int_not_equal(primary_role(m->manager), ROLE_PRIMARY);
 }
 
 static uint64_t newest_vote(const struct manager *m)

@@ -247,7 +247,7 @@ static int set_up_voting(void **state)
                                .position.last = last,
                                .position.durable = last,
                                .position.whole = true,
-                               .position.life = node};
+                               .position.incarnation = node};
         m.life[node] = node;
         m.alive[node] = m.takes[node] = true;
         m.has[node] = last;

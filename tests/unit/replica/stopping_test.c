@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "core/replica/group.h"
-#include "core/replica/primary_backup/private.h"
+#include "core/replica/primary_backup/state.h"
 #include "core/store/chunked.h"
 #include "manager.h"
 

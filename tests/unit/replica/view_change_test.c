@@ -60,7 +60,7 @@ static void note_stopped(void *ctx)
 
 /* --- records --- */
 
-/* S10 of stream.c */
+/* PG1 of progress.h */
 static void diverged_member_acknowledges_nothing(void **state)
 {
     struct manager *m = *state;
@@ -81,12 +81,13 @@ static void diverged_member_acknowledges_nothing(void **state)
 
 static uint64_t hear_primary(struct manager *m, uint64_t life, struct stamp last)
 {
-    manager_give(m, 2,
-                 &(struct message){
-                     .kind = MESSAGE_HEARTBEAT,
-                     .heartbeat = {.sent_ns = 1, .view = m->view, .life = life, .last = last}});
+    manager_give(
+        m, 2,
+        &(struct message){
+            .kind = MESSAGE_HEARTBEAT,
+            .heartbeat = {.sent_ns = 1, .view = m->view, .incarnation = life, .last = last}});
     manager_pass(m, HEARTBEAT);
-    return manager_got(m, 2, MESSAGE_HEARD)->position.life;
+    return manager_got(m, 2, MESSAGE_HEARD)->position.incarnation;
 }
 
 static void become_fenced_backup(struct manager *m)
@@ -125,11 +126,12 @@ static void fenced_member_gives_no_records_of_an_earlier_term(void **state)
 
 static void answer_flush(struct manager *m, uint64_t life)
 {
-    manager_give(m, 3,
-                 &(struct message){
-                     .kind = MESSAGE_FLUSHED,
-                     .version = WIRE_CURRENT,
-                     .flush = {.gapless = true, .life = life, .last = store_last_stamp(m->store)}});
+    manager_give(
+        m, 3,
+        &(struct message){
+            .kind = MESSAGE_FLUSHED,
+            .version = WIRE_CURRENT,
+            .flush = {.gapless = true, .incarnation = life, .last = store_last_stamp(m->store)}});
 }
 
 /* M9 of durability.c */
@@ -141,14 +143,14 @@ static void fenced_candidate_asks_the_members_again(void **state)
     m->away = true;
     manager_view(m, number, 2, BOTH | 1u << 3);
     manager_pass(m, FAILOVER * 3 / 4);
-    const uint64_t life = manager_got(m, 3, MESSAGE_FLUSH)->flush.life;
+    const uint64_t life = manager_got(m, 3, MESSAGE_FLUSH)->flush.incarnation;
     answer_flush(m, life);
     manager_incarnation(m, FENCE_CLONE);
     answer_flush(m, life); /* it was on its way */
     m->away = false;
     manager_pass(m, FAILOVER * 3 / 4);
     assert_int_equal(m->view.number, number);
-    answer_flush(m, manager_got(m, 3, MESSAGE_FLUSH)->flush.life);
+    answer_flush(m, manager_got(m, 3, MESSAGE_FLUSH)->flush.incarnation);
     manager_pass(m, HEARTBEAT);
     assert_int_equal(m->view.primary, SELF);
 }
@@ -161,7 +163,7 @@ static void fenced_backup_waits_out_the_lease_of_its_clone(void **state)
     manager_pass(m, FAILOVER * 2 / 5);
     manager_incarnation(m, FENCE_CLONE);
     manager_pass(m, FAILOVER * 2 / 5);
-    assert_int_equal(primary_part(m->manager), PART_BACKUP);
+    assert_int_equal(primary_role(m->manager), ROLE_BACKUP);
 }
 
 static void fenced_candidate_waits_out_the_lease_of_its_clone(void **state)
@@ -175,7 +177,7 @@ static void fenced_candidate_waits_out_the_lease_of_its_clone(void **state)
     manager_incarnation(m, FENCE_CLONE);
     m->away = false;
     manager_pass(m, 2 * HEARTBEAT);
-    answer_flush(m, manager_got(m, 3, MESSAGE_FLUSH)->flush.life);
+    answer_flush(m, manager_got(m, 3, MESSAGE_FLUSH)->flush.incarnation);
     manager_pass(m, HEARTBEAT);
     assert_int_equal(m->view.number, number);
     manager_pass(m, FAILOVER / 2);
@@ -191,9 +193,9 @@ static void equal_view_of_a_clone_is_not_its_own(void **state)
     manager_pass(m, FAILOVER / 2);
     assert_int_equal(m->proposed.number, m->view.number + 1);
     manager_view(m, m->proposed.number, SELF, 1u << SELF);
-    assert_int_equal(primary_part(m->manager), PART_PRIMARY);
+    assert_int_equal(primary_role(m->manager), ROLE_PRIMARY);
     manager_incarnation(m, FENCE_CLONE);
-    assert_int_not_equal(primary_part(m->manager), PART_PRIMARY);
+    assert_int_not_equal(primary_role(m->manager), ROLE_PRIMARY);
 }
 
 /* I6 of clients/session.c */
@@ -255,7 +257,7 @@ static void primary_of_too_few_reads_only_with_the_registry(void **state)
     assert_true(answers_a_read(m, 2));
 }
 
-/* --- leases: HI1 of clients/client_leases.c --- */
+/* --- leases: HZ2 of clients/lease_horizon.h --- */
 
 static void hand_over_waits_for_inherited_leases(void **state)
 {
@@ -292,7 +294,7 @@ static void restarted_primary_resigns_with_its_earlier_leases(void **state)
     bool stopped = false;
     manager_restart(m);
     const uint64_t restarted = sim_now(m->sim);
-    while (primary_part(m->manager) != PART_CANDIDATE)
+    while (primary_role(m->manager) != ROLE_CANDIDATE)
         manager_pass(m, MS);
     rm_stop(m->manager, note_stopped, &stopped);
     while (!stopped)
@@ -336,11 +338,11 @@ static void fenced_candidate_yields_to_a_former_primary_with_more(void **state)
     struct manager *m = *state;
     become_fenced_backup(m);
     manager_pass(m, FAILOVER);
-    assert_int_equal(primary_part(m->manager), PART_CANDIDATE);
+    assert_int_equal(primary_role(m->manager), ROLE_CANDIDATE);
     manager_give(m, 2,
                  &(struct message){.kind = MESSAGE_FLUSHED,
                                    .flush = {.gapless = true, .last = foreign_stamp(m, 1)}});
-    assert_int_equal(primary_part(m->manager), PART_BACKUP);
+    assert_int_equal(primary_role(m->manager), ROLE_BACKUP);
 }
 
 /* FC8 */

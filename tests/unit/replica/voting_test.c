@@ -30,7 +30,7 @@ static void join(struct manager *m, uint32_t node)
                           .position.last = last_of(m),
                           .position.durable = last_of(m),
                           .position.whole = true,
-                          .position.life = m->life[node]};
+                          .position.incarnation = m->life[node]};
     m->alive[node] = m->takes[node] = true;
     m->has[node] = last_of(m);
     manager_give(m, node, &ask);
@@ -423,7 +423,7 @@ static void primary_cut_off_is_as_quick_as_before(void **state)
 static void primary_answered_late_is_more_patient(void **state)
 {
     struct manager *m = *state;
-    struct message late = {.kind = MESSAGE_HEARD, .position.life = LIFE(2)};
+    struct message late = {.kind = MESSAGE_HEARD, .position.incarnation = LIFE(2)};
     hear_nobody(m);
     manager_give(m, 2, &late);
     assert_false(stands_within(m, FAILOVER * 3 / 10));
@@ -562,7 +562,7 @@ static void vote_for_it(struct manager *m, bool only_would, uint64_t left_ns)
     struct message vote = {.kind = MESSAGE_FLUSHED,
                            .number = asked->number,
                            .flush.pre_vote = only_would,
-                           .flush.life = LIFE(3),
+                           .flush.incarnation = LIFE(3),
                            .flush.leases_ns = left_ns};
     manager_give(m, 3, &vote);
 }
@@ -609,7 +609,7 @@ static void old_voters_stay_while_leases_last(void **state)
                           .position.last = last_of(m),
                           .position.durable = last_of(m),
                           .position.whole = true,
-                          .position.life = LIFE(4)};
+                          .position.incarnation = LIFE(4)};
     uint64_t left = lease_granted(m);
     m->alive[4] = m->takes[4] = true;
     m->life[4] = LIFE(4);

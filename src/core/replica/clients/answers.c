@@ -120,7 +120,7 @@ void answers_free(struct clients *c)
 void answers_begin(struct clients *c)
 {
     answers_free(c);
-    c->answers.last = c->group->reign_from << 40;
+    c->answers.last = c->group->term_from << 40;
     c->answers.taken = calloc(c->answers.most / 8 + 1, 1);
     INVARIANT(c->answers.taken != NULL);
 }

@@ -24,7 +24,7 @@ static struct call *take(struct clients *c, enum call_kind kind,
     call->clients = c;
     call->kind = kind;
     call->finished = finished;
-    call->reign = c->group->reign;
+    call->reign = c->group->term;
     call->passer.passes = true;
     call->began_ns = now_ns(c);
     call->next = c->calls;

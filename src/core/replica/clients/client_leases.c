@@ -19,15 +19,12 @@
  *   H2  A promise ends before the lease of the primary that gave it, whatever the clocks
  *       (primary_backup/primary.c, L3). Where replicas vote, it ends before the time that the next
  *       primary inherits (primary_backup/quorum/inherit.c).
- *   H3  No change is committed before all that is inherited has ended.
+ *   H3  No change is committed before all that is inherited has ended (lease_horizon.h).
  *   H4  A session that was asked for a lease, and has not given it back within F/20, or was not
  *       waited for, is promised nothing until it has.
  *   H5  Nobody gets a lease on an inode that a parked change writes.
  *   H6  What is supplied was the newest when the lease on it was given: both in one turn of the
  *       loop, that of the commit.
- *   HI1 A replica answers for what it has inherited as for its own promises. A successor waits
- *       less than the longest lease only on its direct predecessor's clients_leased_until, so no
- *       chain of restarts, hand-overs and resignations shortens a promise.
  *   HE1 An answer that waited while its session's epoch ended supplies nothing. The leases that
  *       would cover it are gone.
  *   HF1 A full table is paid for by the sessions that hold more than an equal share of it, and by
@@ -580,8 +577,8 @@ void client_leases_promise(struct clients *c, struct session *session, struct me
     c->leases.extended += now < session->promised_until;
     if (left && now + left + left / 4 > session->promised_until)
         session->promised_until = now + left + left / 4;
-    if (session->promised_until > c->leases.until)
-        c->leases.until = session->promised_until;
+    if (session->promised_until > c->leases.horizon.granted)
+        c->leases.horizon.granted = session->promised_until;
 }
 
 void client_leases_answer(struct clients *c, struct session *session, struct bytes scopes,
@@ -597,15 +594,12 @@ void client_leases_answer(struct clients *c, struct session *session, struct byt
     lease->left_ns = 0;
 }
 
-void clients_inherit_leases(struct clients *c)
+void clients_learn_leases(struct clients *c, struct lease_news news)
 {
-    if (c->contract.access == ACCESS_REMOTE)
-        return;                                                         /* there are none */
-    uint64_t longest = c->contract.lease_ns + c->contract.lease_ns / 4; /* HL1 */
-    if (longest < c->timing.suspect || MUTANT(long_lease_not_inherited))
-        longest = c->timing.suspect;
-    INVARIANT(longest >= c->contract.lease_ns || MUTANT(long_lease_not_inherited)); /* H3, HL1 */
-    c->leases.inherited_until = now_ns(c) + longest;
+    c->leases.horizon =
+        horizon_after(c->leases.horizon, news, lease_bounds_of(&c->contract), now_ns(c));
+    if (news.kind == LEASES_OF_PREDECESSOR && leads(c))
+        calls_go_on(c);
 }
 
 /* A session is committed before it gets a promise, and outlasts a long one (HL2). So such a volume
@@ -613,7 +607,7 @@ void clients_inherit_leases(struct clients *c)
 void client_leases_reign(struct clients *c)
 {
     if (c->contract.lease_ns && c->session_count == 0)
-        c->leases.inherited_until = 0;
+        clients_learn_leases(c, (struct lease_news){.kind = LEASES_NONE});
 }
 
 bool client_leases_protect(const struct clients *c, const struct session *session)
@@ -629,39 +623,21 @@ void client_leases_outlive(struct clients *c, const struct session *session)
         c->leases.held_until = session->promised_until; /* HL2 */
 }
 
-uint64_t clients_granted_until(const struct clients *c)
+const struct lease_horizon *clients_horizon(const struct clients *c)
 {
-    return c->leases.until;
+    return &c->leases.horizon;
 }
 
-/* HI1 */
 uint64_t clients_leased_until(const struct clients *c)
 {
     const bool forgets =
         leads(c) ? MUTANT(hand_over_drops_inherited) : MUTANT(resignation_drops_inherited);
-    return c->leases.inherited_until > c->leases.until && !forgets ? c->leases.inherited_until
-                                                                   : c->leases.until;
+    return forgets ? c->leases.horizon.granted : horizon_end(&c->leases.horizon);
 }
 
 bool clients_owe_leases(const struct clients *c)
 {
     return now_ns(c) < client_leases_owed_until(&c->leases);
-}
-
-/* HI1. The predecessor's clock may be faster by a quarter. */
-void clients_inherit_leases_for(struct clients *c, uint64_t left_ns)
-{
-    uint64_t until = now_ns(c) + left_ns + left_ns / 4;
-    if (until < c->leases.inherited_until)
-        c->leases.inherited_until = until;
-    if (leads(c))
-        calls_go_on(c);
-}
-
-void clients_inherit_leases_until(struct clients *c, uint64_t until_ns)
-{
-    INVARIANT(!leads(c));
-    c->leases.inherited_until = until_ns;
 }
 
 uint64_t clients_leases_extended(const struct clients *c)

@@ -11,6 +11,7 @@
 
 #include "core/env/memory.h"
 #include "core/replica/clients/grants.h"
+#include "core/replica/clients/lease_horizon.h"
 #include "core/replica/clients/prefetch.h"
 #include "core/replica/clients/time_slices.h"
 #include "core/txn/workspace.h"
@@ -29,16 +30,15 @@ struct session;
 struct client_leases {
     struct grants grants;
     struct memory_part memory;
-    uint32_t most, most_all;  /* of one session, and of all: client_leases_resize */
-    uint32_t share;           /* of each holder, when the table was last full: HF1 */
-    uint64_t recalls;         /* the number of the last recall */
-    uint64_t until;           /* when the last promise of this node ends */
-    uint64_t inherited_until; /* when those of earlier reigns have: H3 */
-    uint64_t held_until;      /* changes also wait so long: HL2, and planned_move.h, PM4 */
-    struct session *due;      /* to be sent a recall */
-    bool crowded;             /* the table was full */
-    uint64_t recalled, made;  /* since start: inodes asked back; leases given */
-    uint64_t extended;        /* since start: promises that were renewed while they lasted */
+    uint32_t most, most_all;      /* of one session, and of all: client_leases_resize */
+    uint32_t share;               /* of each holder, when the table was last full: HF1 */
+    uint64_t recalls;             /* the number of the last recall */
+    struct lease_horizon horizon; /* H3 */
+    uint64_t held_until;          /* changes also wait so long: HL2, and planned_move.h, PM4 */
+    struct session *due;          /* to be sent a recall */
+    bool crowded;                 /* the table was full */
+    uint64_t recalled, made;      /* since start: inodes asked back; leases given */
+    uint64_t extended;            /* since start: promises that were renewed while they lasted */
     struct {
         uint64_t ino, until;
     } resting[RESTING];
@@ -48,8 +48,8 @@ struct client_leases {
 /* H3: no change is committed before this time. */
 static inline uint64_t client_leases_owed_until(const struct client_leases *leases)
 {
-    return leases->inherited_until > leases->held_until ? leases->inherited_until
-                                                        : leases->held_until;
+    return leases->horizon.inherited > leases->held_until ? leases->horizon.inherited
+                                                          : leases->held_until;
 }
 
 /* Before the commit of a call's write set: true when others may yet answer from what it changes.

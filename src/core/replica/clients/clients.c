@@ -116,7 +116,7 @@ enum err clients_found(struct clients *c)
 
 /* --- reigns --- */
 
-void clients_reign(struct clients *c)
+void clients_begin_term(struct clients *c)
 {
     c->term_began = store_last_stamp(c->store);
     lessees_forget_all(c);
@@ -125,7 +125,7 @@ void clients_reign(struct clients *c)
     locks_begin(c);
 }
 
-void clients_dethrone(struct clients *c)
+void clients_end_term(struct clients *c)
 {
     clients_turn_away(c);
     forget_all(c);

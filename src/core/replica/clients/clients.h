@@ -10,6 +10,7 @@
 #ifndef PACTFS_REPLICA_CLIENTS_H
 #define PACTFS_REPLICA_CLIENTS_H
 
+#include "core/replica/clients/lease_horizon.h"
 #include "core/replica/execute.h"
 #include "core/replica/group.h"
 #include "core/replica/manager.h"
@@ -42,8 +43,8 @@ enum err clients_found(struct clients *c);
 /* As rm_ops.follow. */
 void clients_follow(struct clients *c, const struct contract *contract);
 /* This replica leads from now on / leads no more: who waits is told to ask elsewhere. */
-void clients_reign(struct clients *c);
-void clients_dethrone(struct clients *c);
+void clients_begin_term(struct clients *c);
+void clients_end_term(struct clients *c);
 void clients_turn_away(struct clients *c); /* likewise, but what is known of them stays */
 void clients_tick(struct clients *c);      /* while it leads */
 void clients_keep(struct clients *c);      /* whether or not it does */
@@ -72,18 +73,13 @@ void clients_break_locks(struct clients *c, uint64_t session);
 
 /* --- leases of clients (client_leases.c) --- */
 
-/* When the last lease ends that this process has granted. */
-uint64_t clients_granted_until(const struct clients *c);
-/* The same, also of those that it has inherited (HI1). It hands over after that. */
+const struct lease_horizon *clients_horizon(const struct clients *c);
+/* Moves the horizon, by horizon_after. */
+void clients_learn_leases(struct clients *c, struct lease_news news);
+/* The end of the horizon. A primary hands over after that. */
 uint64_t clients_leased_until(const struct clients *c);
 /* Do changes wait for leases that this replica cannot recall? */
 bool clients_owe_leases(const struct clients *c);
-/* Another may have led until now, and given leases (H3). */
-void clients_inherit_leases(struct clients *c);
-/* The direct predecessor says that all leases end within `left_ns` (HI1). */
-void clients_inherit_leases_for(struct clients *c, uint64_t left_ns);
-/* Those of all earlier primaries end exactly then, on the monotonic clock. */
-void clients_inherit_leases_until(struct clients *c, uint64_t until_ns);
 /* How often leases were extended before they had expired, since start: clients are at work. */
 uint64_t clients_leases_extended(const struct clients *c);
 

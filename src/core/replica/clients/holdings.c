@@ -187,7 +187,7 @@ static void ask(struct clients *c, struct session *session, uint64_t now)
         return;
     struct message m = message_new(c->group, MESSAGE_HOLDS);
     m.session = session->id;
-    m.serial = c->group->reign_from;
+    m.serial = c->group->term_from;
     m.visit.asker = session->asker;
     m.holds.all_references = true;
     session->holdings.ask_at = now + 3 * c->timing.failover;
@@ -197,7 +197,7 @@ static void ask(struct clients *c, struct session *session, uint64_t now)
 void holdings_reported(struct clients *c, struct session *session, const struct message *held)
 {
     struct holdings *holdings = &session->holdings;
-    if (held->serial != c->group->reign_from ||
+    if (held->serial != c->group->term_from ||
         !range_set_cover_encoded(&holdings->inodes, held->holds.references))
         return;
     holdings_heard(session);

@@ -139,7 +139,7 @@ static void tell_session(struct clients *c, const struct session *session, enum 
 
 void locks_ask_claim(struct clients *c, const struct session *session)
 {
-    tell_session(c, session, MESSAGE_CLAIM, c->group->reign);
+    tell_session(c, session, MESSAGE_CLAIM, c->group->term);
 }
 
 static uint32_t grant_place(uint64_t ino)
@@ -181,13 +181,13 @@ void locks_claimed(struct clients *c, uint32_t from, const struct message *m)
 {
     struct session *session = session_find(c, m->session);
     enum err err = OK;
-    if (!leads(c) || !session || m->number < c->group->reign_from)
+    if (!leads(c) || !session || m->number < c->group->term_from)
         return;
     if (m->claim.delegated_ino && delegated_returned(c, m)) {
         tell_granted(c);
         calls_go_on(c);
     }
-    if (m->claim.delegated_ino || session->claimed || m->serial != c->group->reign)
+    if (m->claim.delegated_ino || session->claimed || m->serial != c->group->term)
         return;
     if (suspension_in_force(session)) /* JP4 of core/client/journal/replay.c */
         return;

@@ -26,6 +26,7 @@ core_sources += files(
   'planned_move.c',
   'prefetch.c',
   'time_slices.c',
+  'lease_horizon.c',
   'lease_supply.c',
   'lessees.c',
   'lock_takeover.c',

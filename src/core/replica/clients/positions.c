@@ -23,7 +23,7 @@ static const struct ancestry *current_ancestry(struct clients *c)
 {
     struct positions *p = &c->positions;
     const struct stamp last = store_last_stamp(c->store);
-    const uint64_t reign = leads(c) ? c->group->reign : 0;
+    const uint64_t reign = leads(c) ? c->group->term : 0;
     if (stamp_equal(last, p->last) || (reign && reign == p->fixed_in))
         return &p->ancestry;
     ancestry_of_store(c->store, &p->ancestry);
@@ -64,9 +64,9 @@ struct message_seen positions_confirm(struct clients *c, const struct message_se
 void positions_hear_loss(struct clients *c, const struct message_open *open)
 {
     struct rm_guard *guard = c->group->guard;
-    if (!open->lost_offset || !leads(c) || c->positions.reported_in == c->group->reign)
+    if (!open->lost_offset || !leads(c) || c->positions.reported_in == c->group->term)
         return;
-    c->positions.reported_in = c->group->reign;
+    c->positions.reported_in = c->group->term;
     if (guard && guard->note_loss)
         guard->note_loss(guard, open->lost_offset);
 }

@@ -419,7 +419,7 @@ static enum err record(struct request *request)
     const struct stamp executed = store_last_stamp(c->store);
     c->author.node = 0;
     if (call_is_near(call) || !leads(c) || c->group->yielded ||
-        (call->reign != c->group->reign && !MUTANT(commit_of_old_reign)))
+        (call->reign != c->group->term && !MUTANT(commit_of_old_reign)))
         return ERR_MOVED;
     bool reads = call->kind != CALL_OWN && serve_only_reads(&request->op);
     if (prepared_delays(call)) {
@@ -468,7 +468,7 @@ static void agreed(struct request *request)
     struct call *call = request->ctx;
     struct clients *c = call->clients;
     c->author.node = 0;
-    if (call_is_near(call) || call->reign != c->group->reign || call->reason || call->revoked)
+    if (call_is_near(call) || call->reign != c->group->term || call->reason || call->revoked)
         return;
     /* What wrote something was looked at before; what failed has read all the same. */
     bool wrote = stamp_less(STAMP_ZERO, request->stamp);
@@ -585,7 +585,7 @@ void call_executed(struct call *call)
     watchers_executed(call);
     tell_overrun(call);
     bool near = call_is_near(call);
-    bool ours = near ? near_executed(call) : call->reign == c->group->reign && leads(c);
+    bool ours = near ? near_executed(call) : call->reign == c->group->term && leads(c);
     if (batch_ends(call, ours))
         return;
     if (!ours || call->revoked || err == ERR_MOVED || store_index_is_damaged(c->store)) {
@@ -795,7 +795,7 @@ void serve_request(struct clients *c, uint32_t from, const struct message *m)
         return;
     }
     bool stale = m->number > c->group->view.number ||
-                 (m->number < c->group->reign_from && !MUTANT(request_of_old_view));
+                 (m->number < c->group->term_from && !MUTANT(request_of_old_view));
     if (!leads(c)) {
         c->server->astray(c, from, m);
         return;

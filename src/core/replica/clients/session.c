@@ -90,7 +90,7 @@ struct session *session_add(struct clients *c, uint64_t id)
     INVARIANT(session != NULL);
     session->id = id;
     session->heard = now_ns(c);
-    session->epoch = c->group->reign_from << 32 | 1;
+    session->epoch = c->group->term_from << 32 | 1;
     RB_INSERT(sessions, &c->sessions, session);
     c->session_count++;
     return session;

@@ -225,7 +225,7 @@ void write_back_heard(struct clients *c, struct session *session, const struct m
     struct write_back *w = &session->write_back;
     const struct message_behind *behind =
         m->kind == MESSAGE_RENEW ? &m->renew.behind : &m->request.behind;
-    if (!w->able || m->number < c->group->reign_from)
+    if (!w->able || m->number < c->group->term_from)
         return;
     if (m->kind == MESSAGE_RENEW)
         w->owes = behind->sequence && behind->first <= behind->sequence;

@@ -231,9 +231,9 @@ static void begin_serving(struct lazy *l)
     rebuild_start(l);
     lazy_snapshots_reset(l);
     if (!l->orderer) {
-        l->group.reign++;
-        clients_inherit_leases(l->clients);
-        clients_reign(l->clients);
+        l->group.term++;
+        clients_learn_leases(l->clients, (struct lease_news){.kind = LEASES_POSSIBLE});
+        clients_begin_term(l->clients);
     }
     past_copy(&l->durable_past, journal_past(l->journal)); /* what a start has found is durable */
     l->durable_time = journal_time(l->journal);
@@ -482,7 +482,7 @@ static enum err make(const struct rm_options *options, struct store *store,
                               .say = options->say,
                               .guard = options->guard,
                               .ctx = options->ctx,
-                              .reign_from = 1};
+                              .term_from = 1};
     l->durable = l->group.committed = l->group.stable = store_last_stamp(store);
     read_note(l);
     arena_init(&l->group.arena);

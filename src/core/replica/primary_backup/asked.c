@@ -17,7 +17,7 @@ static const struct primary *seen(const struct group *group)
 
 static bool leads(const struct group *group)
 {
-    return seen(group)->part == PART_PRIMARY;
+    return seen(group)->role.kind == ROLE_PRIMARY;
 }
 
 static bool serves(const struct group *group)
@@ -37,16 +37,16 @@ static bool answers_reads(const struct group *group)
         return reader_serves(p);
     if (contract_reads_alone(&p->contract))
         return reader_goes_on(p);
-    return p->part == PART_BACKUP && now_ns(p) >= p->frozen_until;
+    return p->role.kind == ROLE_BACKUP && now_ns(p) >= as_follower(p)->frozen_until;
 }
 
 static bool knows_leader(const struct group *group)
 {
     struct primary *p = of((struct group *)(uintptr_t)group);
-    if (p->agreement->wanted)
+    if (p->agreement->wanted && !is_primary(p))
         p->agreement->wanted(p);
-    return p->part == PART_BACKUP && p->group.view.primary != p->self &&
-           now_ns(p) - p->heard < p->agreement->patience(p);
+    return p->role.kind == ROLE_BACKUP && p->group.view.primary != p->self &&
+           now_ns(p) - as_follower(p)->heard < p->agreement->patience(p);
 }
 
 static bool has_room(const struct group *group)
@@ -72,7 +72,7 @@ static void recorded(struct group *group)
 static void awaits(struct group *group, struct stamp need, bool durable, bool told)
 {
     struct primary *p = of(group);
-    durability_awaited(p, need, durable, told);
+    durability_awaited(p, oplog_at(p->log, need), durable, told);
     stream_pump_all(p);
     durability_committed(p);
 }
@@ -86,7 +86,8 @@ static bool all_have(const struct group *group, enum wire_feature feature)
 {
     const struct primary *p = seen(group);
     for (uint32_t i = 0; i < p->peer_count; i++)
-        if ((p->peers[i].member || p->peers[i].joining) && !wire_has(p->peers[i].version, feature))
+        if ((peer_counts(p, &p->peers[i]) || peer_joins(p, &p->peers[i])) &&
+            !wire_has(p->peers[i].version, feature))
             return false;
     return true;
 }
@@ -133,14 +134,14 @@ static bool has_copy(const struct group *group, uint32_t node)
 
 static bool takes_part(const struct group *group)
 {
-    enum primary_part part = seen(group)->part;
-    return (part == PART_BACKUP || part == PART_PRIMARY) && has_copy(group, seen(group)->self);
+    enum replica_role role = seen(group)->role.kind;
+    return (role == ROLE_BACKUP || role == ROLE_PRIMARY) && has_copy(group, seen(group)->self);
 }
 
 static bool may_copy_from(const struct group *group, uint32_t node)
 {
     const struct primary *p = seen(group);
-    return p->part == PART_JOINING && node == group->view.primary && !p->broken;
+    return p->role.kind == ROLE_JOINING && node == group->view.primary && !p->broken;
 }
 
 static bool sent_all(struct group *group, uint32_t node)
@@ -150,7 +151,7 @@ static bool sent_all(struct group *group, uint32_t node)
     if (!peer)
         return false;
     stream_pump(p, peer);
-    return peer->stream->mode == STREAM_WINDOW && !peer->stream->next;
+    return peer->stream->mode == STREAM_WINDOW && !stream_unsent(peer->stream);
 }
 
 static bool gives_log(const struct group *group)
@@ -167,7 +168,8 @@ static bool gives_log(const struct group *group)
 
 static bool replays_log(const struct group *group, uint32_t node)
 {
-    return !follows_along(seen(group), node);
+    (void)group;
+    return !is_guest(node);
 }
 
 static void gave(struct group *group, uint32_t node, uint64_t bytes, uint32_t objects)
@@ -194,9 +196,9 @@ static void copied(struct group *group)
 {
     struct primary *p = of(group);
     window_clear(p);
-    p->durable = p->sync_stamp = STAMP_ZERO; /* also of a sync that began before */
-    p->next_join = 0;
-    forget_given_up(p);
+    p->durable = p->sync_to = LOG_START; /* also of a sync that began before */
+    as_follower(p)->next_join = 0;
+    oplog_replaced(p->log);
     if (p->agreement->took)
         p->agreement->took(p);
     sync_kick(p);

@@ -13,7 +13,7 @@
 static uint64_t reign(void *ctx)
 {
     const struct primary *p = ctx;
-    return p->part == PART_PRIMARY && !p->group.stopping && !p->broken ? p->group.reign : 0;
+    return is_primary(p) && !p->group.stopping && !p->broken ? p->group.term : 0;
 }
 
 static bool may_commit(void *ctx)
@@ -26,7 +26,7 @@ static bool may_commit(void *ctx)
 static enum err commit(void *ctx, const struct write_set *writes)
 {
     struct primary *p = ctx;
-    INVARIANT(p->part == PART_PRIMARY);
+    INVARIANT(is_primary(p));
     enum err err = replica_commit_exactly(p->replica, writes);
     if (err == OK)
         p->group.ops->recorded(&p->group);
@@ -112,7 +112,7 @@ void chunks_tick(struct primary *p)
 {
     if (!p->chunks)
         return;
-    if (p->broken || (p->group.stopping && p->part != PART_PRIMARY))
+    if (p->broken || (p->group.stopping && !is_primary(p)))
         chunk_keeper_interrupt(p->chunks);
     chunk_keeper_tick(p->chunks);
 }
@@ -147,7 +147,7 @@ bool chunks_mark_departure(struct primary *p, const uint8_t cell[16])
         return true;
     if (store_get(p->store, mark.key, STAMP_MAX, &last) != OK)
         return false;
-    if (last.present && stamp_equal(last.stamp, store_last_stamp(p->store)))
+    if (last.present && oplog_equal(p->log, oplog_at(p->log, last.stamp), oplog_last(p->log)))
         return true;
     if (store_has_room(p->store) && p->agreement->has_room(p))
         (void)commit(p, &(struct write_set){.items = &mark, .count = 1}); /* else: the next call */

@@ -41,9 +41,9 @@ uint64_t detector_margin_for(const struct primary *p, const struct peer *peer)
 bool detector_is_isolated(struct primary *p)
 {
     const struct peer *primary = peer_find(p, p->group.view.primary);
-    bool may_lead = primary && !primary->disconnected && !p->primary_resigned;
-    INVARIANT(p->part == PART_CANDIDATE);
-    return may_lead && p->detector.received < p->heard + p->timing.suspect / 2;
+    bool may_lead = primary && !primary->disconnected && !as_follower(p)->primary_resigned;
+    INVARIANT(is_candidate(p));
+    return may_lead && p->detector.received < as_follower(p)->heard + p->timing.suspect / 2;
 }
 
 void detector_tell(const struct primary *p, struct message *m)
@@ -62,8 +62,8 @@ uint64_t detector_grace(const struct primary *p)
 /* FD1. Only the primary and the others exchange heartbeats, and rarely while it is idle. */
 static void note_gap(struct primary *p, struct peer *peer, uint64_t now)
 {
-    bool regular = (p->part == PART_PRIMARY || peer->node == p->group.view.primary) && !p->quiet &&
-                   !follows_along(p, peer->node);
+    bool regular = (is_primary(p) || peer->node == p->group.view.primary) && !p->quiet &&
+                   !is_guest(peer->node);
     if (regular && peer->received)
         delays_note(&p->detector.delays, peer->received + p->timing.heartbeat * 5 / 4, now);
     peer->received = regular ? now : 0;
@@ -142,7 +142,8 @@ static bool others_may_do_better(const struct primary *p)
     uint32_t silent = 0, heard = 1;
     for (uint32_t i = 0; i < p->peer_count; i++) {
         const struct peer *peer = &p->peers[i];
-        if (!view_has(&p->group.view, peer->node) || peer->resigned || has_crashed(peer, lately))
+        if (!view_has(&p->group.view, peer->node) || peer_is_expelled(p, peer) ||
+            has_crashed(peer, lately))
             continue;
         if (silence_since(p, peer->heard) > lately)
             silent++;
@@ -162,9 +163,9 @@ bool detector_steps_down(struct primary *p)
     tell(&p->group, "too few replicas answer: this primary steps down");
     uint64_t wait = hears_nobody(p) ? p->timing.suspect / 2 : p->timing.suspect;
     resign(p);
-    INVARIANT(p->part == PART_BACKUP);
-    p->resigned = false;
-    p->primary_resigned = true;
+    INVARIANT(p->role.kind == ROLE_BACKUP);
+    as_follower(p)->resigned = false;
+    as_follower(p)->primary_resigned = true;
     p->detector.may_stand = now_ns(p) + wait + detector_margin(p);
     p->stands_back_until = now_ns(p) + ALONE * p->timing.failover + detector_margin(p); /* FD5 */
     return true;

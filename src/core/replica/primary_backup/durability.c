@@ -4,38 +4,38 @@
  * when they end.
  *
  * Definitions
- *   life     of a replica manager, from its start to its end; named by a random number
- *   held     of a replica: up to there it has all records, in memory or on its disk
- *   stable   up to there all records are on the disk of every member
- *   forgot   since it started, it may lack what it had said to hold in an earlier life
- *   lapse    a view all of whose members may have forgotten: what was answered before it, and not
- *            synced, may be gone, the last first
+ *   incarnation  of a replica, a random number: it changes with each start, and with each fence.
+ *                It is VR's recovery nonce. A node's home has one of its own (cell/incarnation.h)
+ *   held         of a replica: up to there it has all records, in memory or on its disk
+ *   stable       up to there all records are on the disk of every member
+ *   forgot       it may lack what an earlier incarnation has acknowledged
+ *   lapse        a view all of whose members may have forgotten: what was answered before it, and
+ *                not synced, may be gone, the last first
  *
- * Law
- *   M1  With `synced`, committed is what every member holds; else what is stable. Who wants to be
- *       sure of disks (a sync, a new session, the end of a transaction) waits until it is stable.
- *   M2  What a replica says that it holds counts for the life in which it said so. The primary goes
- *       by the life that answered its latest heartbeat, and listens to no other.
- *   M3  Who starts has forgotten, until a primary that knows its life has told it how far the
- *       records go, and its own log ends with the same record.
- *   M4  A view is proposed by who has not forgotten, or has all records of a member that has not.
- *       If there is none: by who has all records of all members, or has waited for the others for
- *       timing.lapse. Such a view is a lapse.
- *   M5  Of two candidates that have forgotten, the one with more records goes first.
- *   M6  What an agent has answered before it is made, nobody waits for: it goes to the disks with
- *       the next record for which somebody does, and LATER behind the first of its kind at the
- *       latest.
- *   M7  A fenced replica (fence.h) begins a new life and has forgotten; a primary does so when
- *       its term ends. No view is proposed of fenced replicas alone, however long they have
+ * Invariants
+ *   M1  With `synced`, committed is what every member holds; else what is stable. A request that
+ *       needs the disks (a sync, a new session, the end of a transaction) waits until it is stable.
+ *   M2  A replica's position counts for the incarnation that reported it. The primary goes by the
+ *       incarnation that answered its latest heartbeat, and listens to no other.
+ *   M3  A replica that starts has forgotten, until a primary that knows its incarnation has told it
+ *       where the log ends, and its own log ends with the same record.
+ *   M4  A candidate proposes a view if it has not forgotten, or has all records of a member that
+ *       has not. If there is none, it needs the records of all members, or must have waited for
+ *       them for timing.lapse. Such a view is a lapse.
+ *   M5  Of two candidates that have forgotten, the one whose log ranks higher goes first.
+ *   M6  Nobody waits for a change that a client has answered from its write-back cache. It goes to
+ *       the disks with the next record for which somebody does, and after LATER at the latest.
+ *   M7  A fenced replica (fence.h) takes a new incarnation and has forgotten; a primary does so
+ *       when its term ends. No view is proposed of fenced replicas alone, however long they have
  *       waited, because they may lack synced records.
  *   M8  A replica that is not current when its node doubts the registry has forgotten, too. It
  *       waits for every member: an absent one may know a later view. A member without a whole
  *       store, or with a forked log (FC7), can never take part. So its answer suffices once the
  *       node has verified the registry.
- *   M9  A member's answer to a flush counts only for the life of the candidate that asked. Before
- *       a fence, the view may have gone on with a clone in the candidate's place.
+ *   M9  A member's answer to a flush counts only for the incarnation of the candidate that asked.
+ *       Before a fence, the view may have gone on with a clone in the candidate's place.
  *
- * With `answered` a life has number 0 and nothing is forgotten, except by M7 and M8.
+ * With `answered` the incarnation is 0 and nothing is forgotten, except by M7 and M8.
  *
  * Sources: Liskov, Ghemawat, Gruber, Johnson, Shrira and Williams, "Replication in the Harp File
  * System" (1991), sections 3 and 4: records in the memory of several machines; Liskov and Cowling,
@@ -75,56 +75,59 @@ void durability_begin(struct primary *p)
 /* M2. */
 bool durability_believes(struct primary *p, struct peer *peer, const struct message *m)
 {
-    bool heard = m->kind == MESSAGE_HEARD && m->position.sent_ns > peer->life_at &&
+    bool heard = m->kind == MESSAGE_HEARD && m->position.sent_ns > peer->incarnation_at &&
                  m->position.sent_ns <= now_ns(p);
-    if (m->position.life != peer->life && (heard || !peer->life || MUTANT(lives_mixed))) {
+    if (m->position.incarnation != peer->incarnation &&
+        (heard || !peer->incarnation || MUTANT(lives_mixed))) {
         MARK(later_life);
-        peer->life = m->position.life;
-        peer->durable = peer->last = STAMP_ZERO;
+        peer->incarnation = m->position.incarnation;
+        progress_forget(p, peer);
         if (peer->stream->mode != STREAM_SNAPSHOT)
             stream_stop(peer);
     }
-    if (heard && m->position.life == peer->life)
-        peer->life_at = m->position.sent_ns;
-    return m->position.life == peer->life;
+    if (heard && m->position.incarnation == peer->incarnation)
+        peer->incarnation_at = m->position.sent_ns;
+    return m->position.incarnation == peer->incarnation;
 }
 
-struct stamp durability_held(const struct primary *p, const struct peer *peer)
+struct log_pos durability_held(const struct primary *p, const struct peer *peer)
 {
-    return by_memory(p) ? peer->last : peer->durable;
+    return by_memory(p) ? progress_of(p, peer)->received : progress_of(p, peer)->durable;
 }
 
 /* Whose disk stands still would be taken out again. */
 bool durability_has_all(const struct primary *p, const struct peer *peer)
 {
-    struct stamp on_disk = by_memory(p) ? peer->joined_at : p->group.committed;
-    return !stamp_less(peer->durable, on_disk) &&
-           !stamp_less(durability_held(p, peer), p->group.committed);
+    const struct log_pos on_disk =
+        by_memory(p) ? progress_of(p, peer)->joined_at : oplog_committed(p->log);
+    return oplog_includes(p->log, progress_of(p, peer)->durable, on_disk) &&
+           oplog_includes(p->log, durability_held(p, peer), oplog_committed(p->log));
 }
 
-struct stamp durability_held_here(const struct primary *p)
+struct log_pos durability_held_here(const struct primary *p)
 {
-    return by_memory(p) ? store_last_stamp(p->store) : p->durable;
+    return by_memory(p) ? oplog_last(p->log) : p->durable;
 }
 
 /* --- having forgotten --- */
 
 void durability_forget(struct primary *p)
 {
-    uint64_t former = p->durability.life;
-    while (p->durability.life == 0 || p->durability.life == former)
-        p->durability.life = p->env->ops->random(p->env);
+    uint64_t former = p->durability.incarnation;
+    while (p->durability.incarnation == 0 || p->durability.incarnation == former)
+        p->durability.incarnation = p->env->ops->random(p->env);
     p->durability.forgot = true;
 }
 
 bool durability_trusts_flush(const struct primary *p, const struct message *m)
 {
-    return m->flush.life == p->durability.life || !wire_has(m->version, WIRE_FEATURE_FLUSH_LIVES);
+    return m->flush.incarnation == p->durability.incarnation ||
+           !wire_has(m->version, WIRE_FEATURE_FLUSH_LIVES);
 }
 
 void durability_doubt(struct primary *p)
 {
-    INVARIANT(p->part != PART_PRIMARY);
+    INVARIANT(!is_primary(p));
     if (p->durability.doubts)
         return;
     p->durability.doubts = true;
@@ -143,27 +146,29 @@ void durability_recovered(struct primary *p)
     p->durability.awaited_in = 0;
 }
 
-void durability_told(struct primary *p, const struct message *m)
+/* M3 */
+void durability_told(struct primary *p, uint64_t incarnation, struct log_pos end)
 {
+    const struct log_pos last = oplog_last(p->log);
     if (!p->durability.forgot || !p->group.whole || repair_copies(p->repair))
         return;
-    if (m->heartbeat.life != p->durability.life && !MUTANT(told_in_earlier_life))
+    if (incarnation != p->durability.incarnation && !MUTANT(told_in_earlier_life))
         return;
-    if (MUTANT(later_stamp_ends_fence)
-            ? stamp_less(store_last_stamp(p->store), m->heartbeat.last)
-            : !stamp_equal(store_last_stamp(p->store), m->heartbeat.last))
+    if (MUTANT(later_stamp_ends_fence) ? log_pos_outranks(end, last)
+                                       : !oplog_equal(p->log, last, end))
         return;
     MARK(memory_is_back);
     durability_recovered(p);
 }
 
+/* M5 */
 bool durability_goes_first(const struct primary *p, uint32_t from, const struct message *m)
 {
-    struct stamp last = store_last_stamp(p->store);
+    const struct log_pos own = oplog_last(p->log), theirs = flush_position(&m->flush);
     if (m->flush.forgot != p->durability.forgot)
         return p->durability.forgot;
-    if (p->durability.forgot && !stamp_equal(m->flush.last, last))
-        return stamp_less(last, m->flush.last);
+    if (p->durability.forgot && (log_pos_outranks(theirs, own) || log_pos_outranks(own, theirs)))
+        return log_pos_outranks(theirs, own);
     return from < p->self;
 }
 
@@ -187,7 +192,7 @@ static bool awaits_member(const struct primary *p, const struct view *next)
     const bool verified = !p->fence.standing.doubts_views && !p->fence.standing.unverified;
     for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
         if (view_has(&p->group.view, peer->node) && !view_has(next, peer->node) &&
-            !(peer->is_unfit && verified))
+            !(*flush_answer_of(p, peer) == FLUSH_UNFIT && verified))
             return true;
     return false;
 }
@@ -197,8 +202,8 @@ bool durability_suffices(struct primary *p, struct view *next)
     bool remembers = !p->durability.forgot, all_fenced = p->durability.fenced;
     INVARIANT(!remembers || !p->durability.fenced); /* M7 */
     for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++) {
-        remembers |= view_has(next, peer->node) && !peer->forgot;
-        all_fenced &= !view_has(next, peer->node) || peer->fenced;
+        remembers |= view_has(next, peer->node) && *flush_answer_of(p, peer) == FLUSH_COMPLETE;
+        all_fenced &= !view_has(next, peer->node) || *flush_answer_of(p, peer) == FLUSH_FENCED;
     }
     if ((all_fenced && !MUTANT(fenced_serves_alone)) ||
         (p->durability.doubts && awaits_member(p, next))) { /* M7, M8 */
@@ -209,7 +214,7 @@ bool durability_suffices(struct primary *p, struct view *next)
     }
     if (remembers || (p->durability.doubts && !by_memory(p)) || MUTANT(proposed_without_memory))
         return true;
-    if (next->count < p->group.view.count && now_ns(p) - p->heard < p->timing.lapse)
+    if (next->count < p->group.view.count && now_ns(p) - as_follower(p)->heard < p->timing.lapse)
         return false;
     MARK(lapse);
     tell(&p->group, "all replicas have restarted: the last unsynced changes may be lost");
@@ -219,10 +224,10 @@ bool durability_suffices(struct primary *p, struct view *next)
 
 /* --- disks --- */
 
-static void want(struct primary *p, struct stamp stamp)
+static void want(struct primary *p, struct log_pos pos)
 {
-    if (stamp_less(p->durability.wanted, stamp))
-        p->durability.wanted = stamp;
+    if (!oplog_includes(p->log, p->durability.wanted, pos))
+        p->durability.wanted = pos;
     sync_kick(p);
 }
 
@@ -236,21 +241,22 @@ void durability_recorded(struct primary *p)
 void durability_committed(struct primary *p)
 {
     if (by_memory(p))
-        stream_commit(p);
+        commit_advance(p);
 }
 
 bool durability_wants_more(const struct primary *p)
 {
-    return stamp_less(p->durable, p->durability.wanted) || p->durability.unsynced > AT_ONCE;
+    return !oplog_includes(p->log, p->durable, p->durability.wanted) ||
+           p->durability.unsynced > AT_ONCE;
 }
 
 void durability_asked(struct primary *p, uint32_t from, const struct message *m)
 {
     INVARIANT(m->kind == MESSAGE_SYNC || m->kind == MESSAGE_RECORD);
-    if (p->part == PART_PRIMARY && !MUTANT(hurry_ignored))
-        durability_hurry(p, store_last_stamp(p->store));
+    if (is_primary(p) && !MUTANT(hurry_ignored))
+        durability_hurry(p, oplog_last(p->log));
     else if (m->number == p->group.view.number && from == p->group.view.primary)
-        want(p, m->kind == MESSAGE_SYNC ? m->sync.stamp : m->record.stamp);
+        want(p, oplog_at(p->log, m->kind == MESSAGE_SYNC ? m->sync.stamp : m->record.stamp));
 }
 
 /* What it holds counts at once, unless only what is on its disk does. */
@@ -266,28 +272,36 @@ void durability_followed(struct primary *p, uint32_t from, const struct message 
         durability_recorded(p);
 }
 
-/* Those to whom the last record went without a word of hurry. */
-static void hurry_others(struct primary *p, struct stamp need)
+/* The last record of the window, if that is the one at `pos`; or NULL. */
+static struct record *last_record_at(const struct primary *p, struct log_pos pos)
+{
+    struct record *last = p->window.last;
+    return last && oplog_equal(p->log, oplog_at(p->log, last->stamp), pos) ? last : NULL;
+}
+
+/* Members that have been sent the record already need a message of their own. */
+static void hurry_others(struct primary *p, struct log_pos need)
 {
     struct message m = message_new(&p->group, MESSAGE_SYNC);
-    const struct record *last = p->window.last;
-    m.sync.stamp = need;
-    for (uint32_t i = 0; i < p->peer_count; i++) {
-        const struct peer *peer = &p->peers[i];
-        bool sent = !last || peer->stream->next != last || !stamp_equal(last->stamp, need);
-        if (peer->member && sent && stamp_less(peer->durable, need))
+    const struct record *last = last_record_at(p, need);
+    m.sync.stamp = log_pos_stamp(need);
+    for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++) {
+        const bool sent = !last || stream_unsent(peer->stream) != last;
+        const bool has_synced =
+            is_primary(p) && oplog_includes(p->log, progress_of(p, peer)->durable, need);
+        if (peer_counts(p, peer) && sent && !has_synced)
             send_message(&p->group, peer->node, &m);
     }
 }
 
-void durability_hurry(struct primary *p, struct stamp need)
+void durability_hurry(struct primary *p, struct log_pos need)
 {
     struct record *last = p->window.last;
-    if (!stamp_less(p->group.stable, need))
+    if (oplog_includes(p->log, oplog_stable(p->log), need))
         return;
     if (by_memory(p) || (last && last->later))
         hurry_others(p, need);
-    if (last && stamp_equal(last->stamp, need)) /* with the record itself, to the others */
+    if (last && last_record_at(p, need)) /* with the record itself, to the others */
         last->durable = by_memory(p);
     if (last)
         last->later = false;
@@ -299,21 +313,21 @@ static void later_is_now(struct env_timer *timer)
 {
     struct primary *p = OWNER(timer, struct primary, durability.later);
     p->durability.waits = false;
-    if (p->part == PART_PRIMARY)
-        durability_hurry(p, store_last_stamp(p->store));
+    if (is_primary(p))
+        durability_hurry(p, oplog_last(p->log));
 }
 
-static void may_wait(struct primary *p, struct stamp need)
+static void may_wait(struct primary *p, struct log_pos need)
 {
-    struct record *last = p->window.last;
-    if (last && stamp_equal(last->stamp, need))
+    struct record *last = last_record_at(p, need);
+    if (last)
         last->later = true;
     if (!p->durability.waits)
         p->env->ops->timer_start(p->env, &p->durability.later, LATER);
     p->durability.waits = true;
 }
 
-void durability_awaited(struct primary *p, struct stamp need, bool durable, bool told)
+void durability_awaited(struct primary *p, struct log_pos need, bool durable, bool told)
 {
     if (durable || (!by_memory(p) && !told))
         durability_hurry(p, need);

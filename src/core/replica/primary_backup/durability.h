@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * durability.h: replicas that answer for records in memory. The law, and what the words mean, is in
+ * durability.h: replicas that answer for records in memory. The invariants and the terms are in
  * durability.c.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_DURABILITY_H
@@ -9,8 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "core/base/stamp.h"
 #include "core/env/env.h"
+#include "core/replica/primary_backup/oplog.h"
 
 struct primary;
 struct peer;
@@ -18,12 +18,12 @@ struct message;
 struct view;
 
 struct durability {
-    uint64_t life; /* 0: always the same */
+    uint64_t incarnation; /* 0: always the same */
     bool forgot;
     bool fenced;            /* another copy of its home may have acknowledged more (M7) */
     bool doubts;            /* the registry's view may be an old one (M8) */
     uint64_t awaited_in;    /* the last view in which it logged that it waits for either reason */
-    struct stamp wanted;    /* somebody waits until it is on the disk here */
+    struct log_pos wanted;  /* somebody waits until it is on the disk here */
     uint64_t unsynced;      /* bytes since the last sync began */
     struct env_timer later; /* runs when there are records that nobody waits for */
     bool waits;
@@ -31,16 +31,16 @@ struct durability {
 
 void durability_begin(struct primary *p);
 void durability_end(struct primary *p);
-/* A message of a replica that says what it holds: is it of the life that counts? (M2) */
+/* A message of a replica that says what it holds: is it of the incarnation that counts? (M2) */
 bool durability_believes(struct primary *p, struct peer *peer, const struct message *message);
 /* Up to where the replica holds all records, as far as that counts for a commit (M1). */
-struct stamp durability_held(const struct primary *p, const struct peer *peer);
+struct log_pos durability_held(const struct primary *p, const struct peer *peer);
 /* May one that joins become a member? */
 bool durability_has_all(const struct primary *p, const struct peer *peer);
-struct stamp durability_held_here(const struct primary *p);
-/* Begins a new life, which may lack what this node has acknowledged. */
+struct log_pos durability_held_here(const struct primary *p);
 /* M9, for FLUSHED. */
 bool durability_trusts_flush(const struct primary *p, const struct message *m);
+/* Takes a new incarnation, which may lack what this node has acknowledged. */
 void durability_forget(struct primary *p);
 /* M8 */
 void durability_doubt(struct primary *p);
@@ -48,8 +48,8 @@ void durability_doubt(struct primary *p);
 void durability_tell_waiting(struct primary *p);
 /* It is known to hold all that was acknowledged. */
 void durability_recovered(struct primary *p);
-/* A heartbeat of the primary of this view (M3). */
-void durability_told(struct primary *p, const struct message *heartbeat);
+/* M3: the primary of this view has told that incarnation where its log ends. */
+void durability_told(struct primary *p, uint64_t incarnation, struct log_pos end);
 /* This node and `from` are candidates: shall the other be the primary? (M5) */
 bool durability_goes_first(const struct primary *p, uint32_t from, const struct message *flush);
 /* May a candidate propose this view? Notes in it if it is a lapse (M4). */
@@ -63,9 +63,9 @@ bool durability_wants_more(const struct primary *p);
 /* As backup: a record came. */
 void durability_followed(struct primary *p, uint32_t from, const struct message *record);
 /* As primary: somebody waits until all up to `need` is stable. */
-void durability_hurry(struct primary *p, struct stamp need);
+void durability_hurry(struct primary *p, struct log_pos need);
 /* As primary: an answer waits for `need`; see group_ops.awaits. */
-void durability_awaited(struct primary *p, struct stamp need, bool durable, bool told);
+void durability_awaited(struct primary *p, struct log_pos need, bool durable, bool told);
 /* The same as durability_hurry, from the primary, or from an agent. */
 void durability_asked(struct primary *p, uint32_t from, const struct message *message);
 

@@ -53,7 +53,7 @@ bool export_freeze(struct replica_manager *rm, const uint8_t cell[16])
 {
     struct primary *p = exporter(rm);
     if (!lease_serves(p) || p->group.yields || p->group.stopping ||
-        now_ns(p) - p->reign_began < p->timing.failover ||
+        now_ns(p) - as_primary(p)->began < p->timing.failover ||
         !planned_move_begin(p->clients, SUCCESSOR_LACKS_VERSIONS))
         return false;
     INVARIANT(p->export.stage == EXPORT_SERVING);
@@ -68,12 +68,12 @@ bool export_freeze(struct replica_manager *rm, const uint8_t cell[16])
 static bool is_quiet(const struct primary *p)
 {
     bool leased = now_ns(p) < clients_leased_until(p->clients);
-    for (uint32_t i = 0; i < p->peer_count; i++)
+    for (uint32_t i = 0; is_primary(p) && i < p->peer_count; i++)
         leased = leased || reader_lasts(p, &p->peers[i]);
     return (!leased || MUTANT(move_within_leases)) && p->group.yields && !p->group.stopping &&
            lease_serves(p) && !p->proposal.active && p->revision != 0 &&
            !clients_execute(p->clients) && !clients_wait(p->clients) &&
-           stamp_equal(p->group.committed, store_last_stamp(p->store));
+           oplog_equal(p->log, oplog_committed(p->log), oplog_last(p->log));
 }
 
 enum export_stage export_step(struct replica_manager *rm, struct export_point *out)
@@ -90,7 +90,7 @@ enum export_stage export_step(struct replica_manager *rm, struct export_point *o
         p->group.yielded = true;
     }
     bool frozen = p->export.stage == EXPORT_FROZEN;
-    INVARIANT(!frozen || (p->part == PART_PRIMARY && !lease_serves(p))); /* EX1, EX2 */
+    INVARIANT(!frozen || (is_primary(p) && !lease_serves(p))); /* EX1, EX2 */
     INVARIANT(!frozen || now_ns(p) >= clients_leased_until(p->clients) || p->group.stopping);
     *out = (struct export_point){.view = p->group.view,
                                  .revision = p->revision,
@@ -109,7 +109,7 @@ void export_ancestry(struct replica_manager *rm, struct ancestry *out)
 void export_halt(struct replica_manager *rm)
 {
     struct primary *p = exporter(rm);
-    if (p->part != PART_PRIMARY)
+    if (!is_primary(p))
         return;
     if (!p->group.yields ||
         p->export.stage != EXPORT_SERVING) /* a hand-over has to end by itself */
@@ -128,15 +128,15 @@ void export_limit_log(struct primary *p, struct peer *peer)
 {
     const struct stream *stream = peer->stream;
     struct env_space space;
-    if (!p->group.exports || !follows_along(p, peer->node) || stream->mode == STREAM_WINDOW ||
-        !peer->joining)
+    if (!p->group.exports || !is_guest(peer->node) || stream->mode == STREAM_WINDOW ||
+        !peer_joins(p, peer))
         return;
     store_left(p->store, &space);
     const uint64_t worthwhile = store_live_bytes(p->store) + HELD_LOG_LEAST;
     const uint64_t most = worthwhile < space.available / 2 ? worthwhile : space.available / 2;
     repair_limit_log(p->repair, peer->node, most);
     if (stream->tail && !stream->reading && store_tail_behind(stream->tail) > most) {
-        peer->outrun = true;
+        progress_of(p, peer)->guest.outrun = true;
         stream_stop(peer);
     }
 }
@@ -157,6 +157,6 @@ void export_abandon(struct replica_manager *rm)
 void export_founded(struct replica_manager *rm, uint64_t view)
 {
     struct primary *p = exporter(rm);
-    INVARIANT(p->part == PART_LOOKING);
+    INVARIANT(p->role.kind == ROLE_STARTING);
     p->export.founded = view;
 }

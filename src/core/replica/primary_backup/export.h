@@ -73,7 +73,7 @@ void export_abandon(struct replica_manager *rm);
  * So it has forgotten nothing, and no client has a lease. */
 void export_founded(struct replica_manager *rm, uint64_t view);
 
-/* For the primary's other files: its view or its part has changed (EX2). */
+/* For the primary's other files: its view or its role has changed (EX2). */
 void export_reset(struct primary *p);
 /* Each tick, for each peer: EX3. */
 void export_limit_log(struct primary *p, struct peer *peer);

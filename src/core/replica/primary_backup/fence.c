@@ -4,7 +4,6 @@
  */
 #include "core/replica/primary_backup/fence.h"
 
-#include "core/replica/ancestry.h"
 #include "core/replica/lineage.h"
 #include "core/replica/primary_backup/private.h"
 
@@ -14,12 +13,11 @@ void fence_stands(struct primary *p, enum fence_cause cause)
     if (cause != FENCE_NONE) {
         p->fence.cause = p->fence.kept ? p->fence.cause : cause;
         p->agreement->fenced(p);
-    } else if (p->durability.fenced && p->part == PART_PRIMARY && p->fence.standing.displaced) {
+    } else if (p->durability.fenced && is_primary(p) && p->fence.standing.displaced) {
         p->agreement->fenced(p); /* FC6 */
     }
     /* Elections do not rest on the registry's view. */
-    if (p->fence.standing.doubts_views && !p->votes && !p->lineage->current &&
-        p->part != PART_PRIMARY)
+    if (p->fence.standing.doubts_views && !p->votes && !p->lineage->current && !is_primary(p))
         durability_doubt(p);
     fence_keep(p);
 }
@@ -32,13 +30,18 @@ void fence_begin(struct primary *p)
     fence_stands(p, p->fence.cause); /* FC4 */
 }
 
+/* Also if a state transfer has replaced that record, and is on the disk itself. */
+static bool is_on_disk(const struct primary *p, struct log_pos pos)
+{
+    return oplog_compare(p->log, p->durable, pos) != TIMELINE_ANCESTOR;
+}
+
 void fence_keep(struct primary *p)
 {
     struct fence *fence = &p->fence;
     /* A primary that stops has seen no view of the clone, and a rescue stops the replica. */
-    bool needed = fence->kept
-                      ? p->durability.fenced || stamp_less(p->durable, fence->caught_up)
-                      : p->durability.fenced && p->part != PART_PRIMARY && !p->group.stopping;
+    bool needed = fence->kept ? p->durability.fenced || !is_on_disk(p, fence->caught_up)
+                              : p->durability.fenced && !is_primary(p) && !p->group.stopping;
     INVARIANT(!needed || fence->cause != FENCE_NONE);
     if (needed != fence->kept &&
         p->group.guard->keep_fenced(p->group.guard, needed ? fence->cause : FENCE_NONE))
@@ -48,7 +51,7 @@ void fence_keep(struct primary *p)
 void fence_ends(struct primary *p)
 {
     INVARIANT(p->durability.fenced);
-    p->fence.caught_up = store_last_stamp(p->store);
+    p->fence.caught_up = oplog_last(p->log);
     if (!p->fence.kept) /* else fence_keep says so, once the disk has those records */
         (void)p->group.guard->keep_fenced(p->group.guard, FENCE_NONE);
 }
@@ -72,45 +75,26 @@ bool fence_lets_propose(const struct primary *p, const struct view *view)
 
 bool fence_defers(const struct primary *p, const struct view *next)
 {
-    INVARIANT(p->part == PART_CANDIDATE && p->registry_fresh);
+    INVARIANT(as_candidate(p)->registry_answered);
     return p->fence.standing.unverified && !p->lineage->current &&
            next->count < p->group.view.count &&
            now_ns(p) - p->proposal.answered < FENCE_MEETING_NS && !MUTANT(members_not_awaited);
 }
 
-/* 0: it is not known. */
-static uint64_t timeline_at(const struct primary *p, uint64_t offset)
+bool fence_excludes(const struct primary *p, const struct message_flush *flush)
 {
-    struct ancestry ancestry;
-    INVARIANT(offset <= store_last_stamp(p->store).time);
-    ancestry_of_store(p->store, &ancestry);
-    return timeline_of((struct timeline_position){&ancestry, offset});
-}
-
-struct message_seen fence_position(const struct primary *p)
-{
-    const uint64_t offset = store_last_stamp(p->store).time;
-    return (struct message_seen){.timeline = timeline_at(p, offset), .offset = offset};
-}
-
-/* A member with a later record sends it only behind this replica's last one, or not at all. */
-bool fence_has_forked(const struct primary *p, const struct message_flush *flush)
-{
-    const struct message_seen *theirs = &flush->position;
-    if (!p->durability.fenced || flush->fenced || !theirs->timeline ||
-        theirs->offset > store_last_stamp(p->store).time)
-        return false;
-    const uint64_t own = timeline_at(p, theirs->offset);
-    return own && own != theirs->timeline;
+    return p->durability.fenced && !flush->fenced &&
+           oplog_compare(p->log, flush_position(flush), oplog_last(p->log)) == TIMELINE_FORKED;
 }
 
 bool fence_withholds(const struct primary *p, const struct message_flush *flush)
 {
     return p->durability.fenced && !flush->forgot &&
-           stamp_less(flush->last, store_last_stamp(p->store)) && !MUTANT(fenced_supplies_records);
+           log_pos_outranks(oplog_last(p->log), flush_position(flush)) &&
+           !MUTANT(fenced_supplies_records);
 }
 
 bool fence_admits_primary(const struct primary *p, uint64_t view)
 {
-    return p->part != PART_PRIMARY && view == p->fence.appointed_in;
+    return !is_primary(p) && view == p->fence.appointed_in;
 }

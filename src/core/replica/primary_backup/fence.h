@@ -32,25 +32,24 @@
 #ifndef PACTFS_REPLICA_PRIMARY_FENCE_H
 #define PACTFS_REPLICA_PRIMARY_FENCE_H
 
-#include "core/base/stamp.h"
 #include "core/registry/registry.h"
 #include "core/replica/guarded.h"
+#include "core/replica/primary_backup/oplog.h"
 
 /* FC5, from the registry's answer. A node repeats an unanswered hello twice in this time. */
 #define FENCE_MEETING_NS UINT64_C(10000000000)
 
 struct message_flush;
-struct message_seen;
 struct primary;
 struct view;
 
 struct fence {
     struct rm_standing standing;
-    enum fence_cause cause; /* of the last time */
-    bool kept;              /* a restart would find the replica fenced */
-    uint64_t appointed_in;  /* the last view from one of the sources in FC3 */
-    uint64_t proposed;      /* the last view that came from its own proposal: FC11 */
-    struct stamp caught_up; /* its last record when it ceased to be fenced */
+    enum fence_cause cause;   /* of the last time */
+    bool kept;                /* a restart would find the replica fenced */
+    uint64_t appointed_in;    /* the last view from one of the sources in FC3 */
+    uint64_t proposed;        /* the last view that came from its own proposal: FC11 */
+    struct log_pos caught_up; /* its last record when it ceased to be fenced */
     char key[REGISTRY_KEY_MAX + 1];
 };
 
@@ -71,9 +70,8 @@ bool fence_withholds(const struct primary *p, const struct message_flush *flush)
 bool fence_lets_propose(const struct primary *p, const struct view *view);
 /* FC5. True: the candidate must not propose `next` yet. */
 bool fence_defers(const struct primary *p, const struct view *next);
-/* FC7: the position of the last record here, and whether a FLUSH or FLUSHED shows a fork. */
-struct message_seen fence_position(const struct primary *p);
-bool fence_has_forked(const struct primary *p, const struct message_flush *flush);
+/* FC7, for the sender of a FLUSH or FLUSHED. True: this replica takes no part in the next view. */
+bool fence_excludes(const struct primary *p, const struct message_flush *flush);
 /* FC1 */
 struct registry_condition fence_condition(const struct primary *p);
 

@@ -18,13 +18,13 @@ static bool has_data(const struct primary *p)
 
 static void follow_view(struct primary *p)
 {
-    bool member = p->part != PART_JOINING && view_has(&p->group.view, p->self);
-    bool follows = member && view_sound(&p->group.view) &&
-                   (p->part == PART_PRIMARY || p->agreement->counts(p));
-    INVARIANT(p->part != PART_LOOKING);
-    p->lineage->current &= member && (!p->durability.fenced || p->part == PART_PRIMARY);
+    bool member = p->role.kind != ROLE_JOINING && view_has(&p->group.view, p->self);
+    bool follows =
+        member && view_sound(&p->group.view) && (is_primary(p) || p->agreement->counts(p));
+    INVARIANT(p->role.kind != ROLE_STARTING);
+    p->lineage->current &= member && (!p->durability.fenced || is_primary(p));
     lineage_follow(p->lineage, follows ? &p->group.view : NULL);
-    if (p->settled)
+    if (is_settled(p))
         lineage_confirm(p->lineage, p->group.committed);
 }
 
@@ -33,36 +33,36 @@ void generation_note(struct primary *p)
 {
     if (p->broken)
         return;
-    if (!stamp_equal(p->lineage->last, store_last_stamp(p->store))) {
+    if (!oplog_equal(p->log, oplog_at(p->log, p->lineage->last), oplog_last(p->log))) {
         p->lineage->last = store_last_stamp(p->store); /* a state transfer ends without a record */
         p->lineage->written = (struct log_position){.last = p->lineage->last};
     }
     if (!has_data(p))
         lineage_clear(p->lineage, p->lineage->last);
-    else if (p->part != PART_LOOKING)
+    else if (p->role.kind != ROLE_STARTING)
         follow_view(p);
     lineage_save(p->lineage, p->store, now_ns(p));
 }
 
-void generation_confirm(struct primary *p, struct stamp committed)
+void generation_confirm(struct primary *p, struct log_pos committed)
 {
-    if (!has_data(p) || p->part != PART_BACKUP)
+    if (!has_data(p) || p->role.kind != ROLE_BACKUP)
         return;
     follow_view(p);
-    lineage_confirm(p->lineage, committed);
+    lineage_confirm(p->lineage, log_pos_stamp(committed));
 }
 
 /* GN2 */
 bool generation_refuses(const struct primary *p, const struct view *view)
 {
-    return p->part == PART_LOOKING && p->group.whole && lineage_is_ahead(p->lineage, view);
+    return p->role.kind == ROLE_STARTING && p->group.whole && lineage_is_ahead(p->lineage, view);
 }
 
 /* GN3: this store may come from an old disk image. The other member may not reach the registry,
  * so it gets one turn. */
 bool generation_defers(struct primary *p)
 {
-    INVARIANT(p->part == PART_CANDIDATE);
+    INVARIANT(is_candidate(p));
     if (p->lineage->current || p->proposal.active || p->deferred_in == p->group.view.number)
         return false;
     p->deferred_in = p->group.view.number;

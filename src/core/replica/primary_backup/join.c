@@ -1,93 +1,96 @@
 /* SPDX-License-Identifier: MIT
  *
- * join.c: at the primary: replicas that are not in the view ask to join. One whose last record is
- * still in the log is sent what follows; another copies a snapshot first.
+ * join.c: at the primary: a replica that is not in the view asks to join. If its last record is
+ * still in the log, it is sent what follows. Otherwise it gets a state transfer first.
  */
 #include "core/replica/primary_backup/private.h"
+
+#define ABSENT_FAILOVERS 10u /* a joining replica that is silent so long has given up */
 
 static void offer_snapshot(struct primary *p, struct peer *peer)
 {
     if (!repair_offer(p->repair, peer->node))
         return; /* it asks again */
     stream_stop(peer);
-    peer->stream->mode = STREAM_SNAPSHOT;
+    stream_enter(peer->stream, STREAM_SNAPSHOT);
 }
 
 static void begin_joining(struct primary *p, struct peer *peer)
 {
-    if (!peer->joining) {
-        peer->joined_at = p->group.committed;
-        peer->repair_began = now_ns(p);
-        peer->repaired_bytes = peer->repaired_objects = 0;
+    progress_of(p, peer)->joined_at = oplog_committed(p->log);
+    peer->repair_began = now_ns(p);
+    peer->repaired_bytes = peer->repaired_objects = 0;
+    if (!p->agreement->stays) /* it becomes a member only when it has answered a heartbeat */
+        as_primary(p)->next_heartbeat = 0;
+    progress_event(p, peer, PEER_ASKS_TO_JOIN);
+}
+
+static void send_missing(struct primary *p, struct peer *peer, const struct message *m)
+{
+    const struct message_position *said = &m->position;
+    const enum stream_mode mode = peer->stream->mode;
+    if (peer->witness) {
+        stream_pump(p, peer);
+    } else if (said->whole && (mode == STREAM_WINDOW || mode == STREAM_LOG)) {
+        stream_told(p, peer, m);
+    } else if (said->whole && stream_start(p, peer, log_pos_claim(said->last, said->timeline))) {
+        progress_forget(p, peer);
+        progress_report(p, peer, said);
+        repair_withdraw(p->repair, peer->node);
+    } else {
+        if (said->whole && p->group.exports)
+            repair_withdraw_stale(p->repair, peer->node, said->last);
+        offer_snapshot(p, peer);
     }
-    peer->joining = true;
 }
 
 void join_asked(struct primary *p, uint32_t from, const struct message *m)
 {
-    if (p->part != PART_PRIMARY) {
+    if (!is_primary(p)) {
         if (p->group.view.number && p->group.view.primary != p->self)
             clients_moved(p->clients, from, m);
         return;
     }
-    bool comes = follows_along(p, from) || is_assigned(p, from);
-    struct peer *peer = comes ? peer_need(p, from) : NULL;
+    struct peer *peer = is_guest(from) || is_assigned(p, from) ? peer_need(p, from) : NULL;
     if (!peer || !durability_believes(p, peer, m))
         return;
     peer->version = m->version;
     peer->heard = now_ns(p);
     peer->lost = 0;
-    if (view_has(&p->group.view, from) && !p->agreement->stays) {
-        if (!m->position.whole) {
+    if (peer_counts(p, peer) && !p->agreement->stays) {
+        if (view_has(&p->group.view, from) && !m->position.whole) {
             MARK(member_lost_its_disk);
-            peer->resigned = true;
+            progress_event(p, peer, PEER_FAILS);
         }
-        return;
+        return; /* it has not heard of its view yet, or that is being proposed */
     }
-    if (peer->member && !p->agreement->stays)
-        return; /* a view with it is being proposed */
-    if (peer->full && !peer->member)
+    if (peer->full && !peer_counts(p, peer))
         return; /* room.c, E4 */
-    if (!peer->joining && !p->agreement->stays)
-        p->next_heartbeat = 0; /* it becomes a member only when it has answered one */
-    begin_joining(p, peer);
-    peer->outrun &= m->position.whole;
-    peer->contents = m->position.contents;
-    if (peer->witness) {
-        stream_pump(p, peer);
-        return;
-    }
-    if (m->position.whole &&
-        (peer->stream->mode == STREAM_WINDOW || peer->stream->mode == STREAM_LOG)) {
-        stream_told(p, peer, m);
-    } else if (m->position.whole && stream_start(p, peer, m->position.last)) {
-        peer->durable = peer->last = STAMP_ZERO;
-        stream_match(p, peer, &m->position);
-        repair_withdraw(p->repair, from);
-    } else {
-        if (m->position.whole && p->group.exports)
-            repair_withdraw_stale(p->repair, from, m->position.last);
-        offer_snapshot(p, peer);
-    }
+    if (!peer_joins(p, peer))
+        begin_joining(p, peer);
+    progress_of(p, peer)->guest.outrun &= m->position.whole;
+    progress_of(p, peer)->guest.contents = m->position.contents;
+    send_missing(p, peer, m);
 }
 
 void join_tick(struct primary *p, struct peer *peer)
 {
-    uint64_t now = now_ns(p), patience = 10 * p->timing.failover;
-    /* What a machine copies along a slow line is held here; not at the volume's cost. */
-    bool costs = follows_along(p, peer->node) && store_space(p->store, WINDOW_BYTES, false);
+    const uint64_t timeout = ABSENT_FAILOVERS * p->timing.failover;
+    /* A snapshot that a guest copies over a slow link must not fill the volume's disk. */
+    const bool costs = is_guest(peer->node) && store_space(p->store, WINDOW_BYTES, false);
     if (repair_offers(p->repair, peer->node) &&
-        (costs || repair_unused_ns(p->repair, peer->node) > patience)) {
+        (costs || repair_unused_ns(p->repair, peer->node) > timeout)) {
         MARK(donor_gave_up);
         repair_withdraw(p->repair, peer->node);
         if (peer->stream->mode == STREAM_SNAPSHOT)
-            peer->stream->mode = STREAM_NONE;
-        peer->joining = false;
+            stream_stop(peer);
+        progress_event(p, peer, PEER_STOPS_JOINING);
     }
     export_limit_log(p, peer);
-    if (peer->joining && !peer->member &&
-        (peer->full || now - peer->heard > peer->pause_ns + patience)) {
+    const uint64_t silence = now_ns(p) - peer->heard;
+    if (membership_of(p, peer) == PEER_JOINING &&
+        (peer->full || silence > progress_of(p, peer)->guest.pause_ns + timeout)) {
         stream_stop(peer);
-        peer->joining = false;
+        progress_event(p, peer, PEER_STOPS_JOINING);
     }
 }

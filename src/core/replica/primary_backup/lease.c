@@ -4,6 +4,7 @@
  * 3.2; Gray and Cheriton 1989).
  */
 #include "core/replica/primary_backup/private.h"
+#include "core/replica/primary_backup/quorum/voting.h"
 #include "core/replica/primary_backup/shutdown.h"
 
 /* L10 */
@@ -15,23 +16,37 @@ static uint64_t registry_lease_left(const struct primary *p)
     return p->proposal.confirmed_at && now < end ? end - now : 0;
 }
 
-bool lease_held(const struct primary *p)
+/* L3: for how long the member's answer keeps it from becoming a candidate. */
+static uint64_t member_lease_left(const struct primary *p, const struct peer *peer)
 {
-    uint64_t now = now_ns(p);
-    if (MUTANT(primary_serves_without_lease))
-        return true;
-    for (uint32_t i = 0; i < p->peer_count; i++) {
-        const struct peer *peer = &p->peers[i];
-        if (peer->member && (peer->lease == 0 || now >= peer->lease + p->timing.lease))
-            return false;
-    }
-    return registry_lease_left(p) > 0;
+    const uint64_t now = now_ns(p), from = progress_of(p, peer)->lease;
+    return from && now < from + p->timing.lease ? from + p->timing.lease - now : 0;
 }
 
+static uint64_t shortest_lease(const struct primary *p)
+{
+    uint64_t left = registry_lease_left(p);
+    for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
+        if (peer_counts(p, peer) && member_lease_left(p, peer) < left)
+            left = member_lease_left(p, peer);
+    return left;
+}
+
+bool lease_held(const struct primary *p)
+{
+    return shortest_lease(p) > 0 || MUTANT(primary_serves_without_lease);
+}
+
+/* L9 */
+static bool outwaits_leases(const struct primary *p)
+{
+    return now_ns(p) < clients_horizon(p->clients)->unseen;
+}
+
+/* SP6 */
 bool lease_serves(const struct primary *p)
 {
-    return p->part == PART_PRIMARY && p->settled && !p->group.yielded && !p->broken &&
-           now_ns(p) >= p->serves_from && lease_held(p);
+    return is_settled(p) && !p->group.yielded && !p->broken && !outwaits_leases(p) && lease_held(p);
 }
 
 static struct message heartbeat(struct primary *p)
@@ -39,8 +54,9 @@ static struct message heartbeat(struct primary *p)
     struct message m = message_new(&p->group, MESSAGE_HEARTBEAT);
     m.heartbeat.view = p->group.view;
     m.heartbeat.committed = p->group.committed;
-    m.heartbeat.last = store_last_stamp(p->store);
-    m.heartbeat.answer_us = p->answer_us;
+    m.heartbeat.last = log_pos_stamp(oplog_last(p->log));
+    m.heartbeat.timeline = oplog_timeline(p->log, oplog_last(p->log));
+    m.heartbeat.answer_us = p->votes ? p->votes->answer_us : 0;
     m.heartbeat.quiet = p->quiet;
     room_tell(p, &m);
     detector_tell(p, &m);
@@ -48,31 +64,31 @@ static struct message heartbeat(struct primary *p)
 }
 
 /* AC7 of offline/follower.h */
-static bool rests(const struct primary *p, const struct peer *peer, uint64_t now)
+static bool rests(const struct primary *p, const struct peer *peer)
 {
-    return now < peer->lease + peer->pause_ns && peer->stream->mode == STREAM_WINDOW &&
-           stamp_equal(peer->last, p->group.committed) &&
-           stamp_equal(peer->beat_committed, p->group.committed);
+    const struct progress *progress = progress_of(p, peer);
+    const struct log_pos committed = oplog_committed(p->log);
+    return now_ns(p) < progress->lease + progress->guest.pause_ns &&
+           peer->stream->mode == STREAM_WINDOW &&
+           oplog_equal(p->log, progress->received, committed) &&
+           oplog_equal(p->log, progress->guest.told_committed, committed);
 }
 
 void lease_heartbeat(struct primary *p)
 {
-    uint64_t now = now_ns(p);
     struct message m = heartbeat(p);
-    m.heartbeat.sent_ns = now;
-    for (uint32_t i = 0; i < p->peer_count; i++) {
-        if (follows_along(p, p->peers[i].node) &&
-            (!p->peers[i].joining || rests(p, &p->peers[i], now)))
+    m.heartbeat.sent_ns = now_ns(p);
+    for (struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++) {
+        if (is_guest(peer->node) && (!peer_joins(p, peer) || rests(p, peer)))
             continue;
-        p->peers[i].beat_committed = p->group.committed;
-        m.heartbeat.life = p->peers[i].life;
-        reader_promise(p, &p->peers[i], &m);
-        m.heartbeat.must_join =
-            p->agreement->stays &&
-            (p->peers[i].resigned || p->peers[i].stream->mode == STREAM_SNAPSHOT);
-        send_message(&p->group, p->peers[i].node, &m);
+        progress_of(p, peer)->guest.told_committed = oplog_committed(p->log);
+        m.heartbeat.incarnation = peer->incarnation;
+        reader_promise(p, peer, &m);
+        m.heartbeat.must_join = p->agreement->stays && (peer_is_expelled(p, peer) ||
+                                                        peer->stream->mode == STREAM_SNAPSHOT);
+        send_message(&p->group, peer->node, &m);
     }
-    p->next_heartbeat = now + p->timing.heartbeat;
+    as_primary(p)->next_heartbeat = m.heartbeat.sent_ns + p->timing.heartbeat;
 }
 
 /* Of no other use: nobody answers it, and those that count go out in their time. */
@@ -80,8 +96,8 @@ void lease_tell(struct primary *p)
 {
     struct message m = heartbeat(p);
     for (uint32_t i = 0; i < p->peer_count; i++) {
-        m.heartbeat.life = p->peers[i].life;
-        if (p->peers[i].member)
+        m.heartbeat.incarnation = p->peers[i].incarnation;
+        if (peer_counts(p, &p->peers[i]))
             send_message(&p->group, p->peers[i].node, &m);
     }
 }
@@ -89,19 +105,19 @@ void lease_tell(struct primary *p)
 void lease_heard(struct primary *p, uint32_t from, const struct message *m)
 {
     struct peer *peer = peer_find(p, from);
-    if (p->part != PART_PRIMARY || !peer || m->number != p->group.view.number)
+    if (!is_primary(p) || !peer || m->number != p->group.view.number)
         return;
     if (!durability_believes(p, peer, m))
         return;
-    uint64_t now = now_ns(p);
+    struct progress *progress = progress_of(p, peer);
+    const uint64_t now = now_ns(p), sent = m->position.sent_ns;
     peer->heard = now;
     peer->lost = 0;
-    if (m->position.sent_ns > peer->lease && m->position.sent_ns >= p->reign_began &&
-        m->position.sent_ns <= now)
-        peer->lease = MUTANT(lease_counts_from_answer) ? now : m->position.sent_ns;
+    if (sent > progress->lease && sent >= as_primary(p)->began && sent <= now) /* L3 */
+        progress->lease = MUTANT(lease_counts_from_answer) ? now : sent;
     if (m->position.clock_ns) {
-        peer->clock = m->position.clock_ns;
-        peer->clock_at = now;
+        progress->reader.clock = m->position.clock_ns;
+        progress->reader.clock_at = now;
     }
     stream_told(p, peer, m);
     clients_release(p->clients);
@@ -115,14 +131,14 @@ static uint64_t lag(const struct record *unacked, uint64_t now)
 
 static uint64_t silence_of(const struct primary *p, const struct peer *peer)
 {
-    uint64_t heard = peer->heard > p->reign_began ? peer->heard : p->reign_began;
+    uint64_t heard = peer->heard > as_primary(p)->began ? peer->heard : as_primary(p)->began;
     return silence_since(p, peer_alive_at(p, peer, heard));
 }
 
 /* Why it is taken for failed; NULL: it is not. */
 static const char *suspicion(const struct primary *p, const struct peer *peer, bool slow_here)
 {
-    if (peer->resigned)
+    if (peer_is_expelled(p, peer))
         return "it is stopping";
     if (room_evicts(p, peer))
         return "its disk is full";
@@ -139,9 +155,10 @@ static const char *suspicion(const struct primary *p, const struct peer *peer, b
         most = REPLICA_STARVED_NS;
     if (!slow_here && stream_stalled(peer, judged_to(p)) > most) {
         MARK(suspect_slow);
-        return stamp_less(peer->last, peer->stream->unacked->stamp)
-                   ? "it does not accept log records"
-                   : "its disk does not respond";
+        const struct log_pos owed = oplog_at(p->log, stream_unacked(peer->stream)->stamp);
+        return oplog_includes(p->log, progress_of(p, peer)->received, owed)
+                   ? "its disk does not respond"
+                   : "it does not accept log records";
     }
     return NULL;
 }
@@ -152,7 +169,8 @@ static bool stands_still(const struct primary *p)
     if (lag(p->own_unacked, judged_to(p)) <= p->timing.suspect + detector_margin(p))
         return false;
     for (uint32_t i = 0; i < p->peer_count; i++)
-        if (p->peers[i].member && stamp_less(p->durable, p->peers[i].durable) &&
+        if (peer_counts(p, &p->peers[i]) &&
+            !oplog_includes(p->log, p->durable, progress_of(p, &p->peers[i])->durable) &&
             silence_since(p, p->peers[i].heard) < p->timing.suspect)
             return true;
     return false;
@@ -178,13 +196,13 @@ static void take_out(struct primary *p)
         uint64_t silence = silence_of(p, peer);
         const char *why = suspicion(p, peer, slow_here);
         bool out = why != NULL;
-        if (out && !peer->leaves && view_has(&p->group.view, peer->node))
+        if (out && !progress_of(p, peer)->reader.leaves && view_has(&p->group.view, peer->node))
             tell(&p->group, "removing node %u from the view: %s", peer->node, why);
-        peer->leaves = out || !is_assigned(p, peer->node);
+        progress_of(p, peer)->reader.leaves = out || !is_assigned(p, peer->node);
         if (!view_has(&p->group.view, peer->node) || !out || reader_lasts(p, peer))
             continue;
         view_remove(&next, peer->node);
-        if (peer->resigned)
+        if (peer_is_expelled(p, peer))
             longest = UINT64_MAX; /* there is nothing that it could do better */
         else if (silence > longest)
             longest = silence;
@@ -207,20 +225,23 @@ static void take_out(struct primary *p)
     view_propose(p, &next);
 }
 
-/* One that joins and holds all that is committed becomes a member, once it answers heartbeats: a
- * member that does not hear the primary would stop the volume. */
-static void take_in(struct primary *p, uint64_t now)
+/* SP4. It must also answer heartbeats: a member that does not would stop the volume. */
+static bool is_ready(const struct primary *p, const struct peer *peer)
 {
-    if (now < p->serves_from) /* L9 */
+    const uint64_t now = now_ns(p);
+    return membership_of(p, peer) == PEER_JOINING && peer->stream->mode == STREAM_WINDOW &&
+           is_assigned(p, peer->node) && !is_guest(peer->node) &&
+           now - peer->heard <= p->timing.heartbeat * 2 && member_lease_left(p, peer) > 0 &&
+           (durability_has_all(p, peer) || MUTANT(join_before_durable)) &&
+           (stream_stalled(peer, now) <= p->timing.heartbeat || MUTANT(join_too_early));
+}
+
+static void take_in(struct primary *p)
+{
+    if (outwaits_leases(p) || p->group.view.count == GROUP_MAX)
         return;
-    for (uint32_t i = 0; i < p->peer_count; i++) {
-        struct peer *peer = &p->peers[i];
-        if (peer->member || !peer->joining || peer->stream->mode != STREAM_WINDOW ||
-            p->group.view.count == GROUP_MAX || !is_assigned(p, peer->node) ||
-            follows_along(p, peer->node) || now - peer->heard > p->timing.heartbeat * 2 ||
-            !peer->lease || now - peer->lease > p->timing.lease ||
-            (!durability_has_all(p, peer) && !MUTANT(join_before_durable)) ||
-            (stream_stalled(peer, now) > p->timing.heartbeat && !MUTANT(join_too_early)))
+    for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++) {
+        if (!is_ready(p, peer))
             continue;
         struct view next = p->group.view;
         next.number++;
@@ -235,17 +256,7 @@ static void take_in(struct primary *p, uint64_t now)
 
 uint64_t lease_left(const struct primary *p)
 {
-    uint64_t now = now_ns(p), left = registry_lease_left(p);
-    if (lag(p->own_unacked, now) > p->timing.heartbeat)
-        return 0;
-    for (uint32_t i = 0; i < p->peer_count; i++) {
-        uint64_t end = p->peers[i].lease + p->timing.lease;
-        if (p->peers[i].member && (p->peers[i].lease == 0 || end <= now))
-            return 0;
-        if (p->peers[i].member && end - now < left)
-            left = end - now;
-    }
-    return left;
+    return lag(p->own_unacked, now_ns(p)) > p->timing.heartbeat ? 0 : shortest_lease(p);
 }
 
 /* clients/client_leases.c, HL1 */
@@ -261,7 +272,7 @@ void lease_tick(struct primary *p)
     uint64_t now = now_ns(p);
     room_judge(p);
     peers_watch_links(p);
-    if (now >= p->next_heartbeat && !p->broken)
+    if (now >= as_primary(p)->next_heartbeat && !p->broken)
         lease_heartbeat(p);
     if (stands_still(p) || p->broken) {
         MARK(primary_stands_still);
@@ -272,10 +283,10 @@ void lease_tick(struct primary *p)
     }
     if (!p->proposal.active)
         take_out(p); /* who hands over waits for what is to be committed, as others do */
-    if (p->part != PART_PRIMARY)
+    if (!is_primary(p))
         return;
-    if (!p->proposal.active && !p->group.yields && p->settled)
-        take_in(p, now);
+    if (!p->proposal.active && !p->group.yields && is_settled(p))
+        take_in(p);
     view_confirm(p);
     for (uint32_t i = 0; i < p->peer_count; i++)
         join_tick(p, &p->peers[i]);

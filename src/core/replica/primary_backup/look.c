@@ -4,26 +4,26 @@
  */
 #include "core/replica/primary_backup/private.h"
 
-static const char *part_name(enum primary_part part)
+static const char *role_name(enum replica_role role)
 {
-    switch (part) {
-    case PART_LOOKING:
+    switch (role) {
+    case ROLE_STARTING:
         return "looking";
-    case PART_JOINING:
+    case ROLE_JOINING:
         return "joining";
-    case PART_BACKUP:
+    case ROLE_BACKUP:
         return "backup";
-    case PART_CANDIDATE:
+    case ROLE_CANDIDATE:
         return "candidate";
-    case PART_PRIMARY:
+    case ROLE_PRIMARY:
         return "primary";
     }
     return "unknown";
 }
 
-enum primary_part primary_part(const struct replica_manager *rm)
+enum replica_role primary_role(const struct replica_manager *rm)
 {
-    return ((const struct primary *)(const void *)rm)->part;
+    return ((const struct primary *)(const void *)rm)->role.kind;
 }
 
 struct repair *primary_repairs(struct replica_manager *rm)
@@ -49,28 +49,30 @@ static bool has_copy(const struct primary *p, uint32_t node)
 
 static void peer_status(const struct primary *p, const struct peer *peer, struct rm_peer *out)
 {
+    const struct log_pos durable = is_primary(p) ? progress_of(p, peer)->durable : LOG_START;
     uint64_t now = now_ns(p);
-    *out = (struct rm_peer){.node = peer->node,
-                            .member = view_has(&p->group.view, peer->node),
-                            .joining = peer->joining,
-                            .witness = !has_copy(p, peer->node),
-                            .heard_ns = peer->heard ? now - peer->heard : UINT64_MAX,
-                            .durable = peer->durable,
-                            .behind_bytes = peer->stream->unacked_bytes,
-                            .repaired_bytes = peer->repaired_bytes,
-                            .repaired_objects = peer->repaired_objects,
-                            .repair_ns = peer->joining ? now - peer->repair_began : 0,
-                            .repair_left_ns = peer->joining ? repair_left(p, peer) : UINT64_MAX};
+    *out =
+        (struct rm_peer){.node = peer->node,
+                         .member = view_has(&p->group.view, peer->node),
+                         .joining = peer_joins(p, peer),
+                         .witness = !has_copy(p, peer->node),
+                         .heard_ns = peer->heard ? now - peer->heard : UINT64_MAX,
+                         .durable = log_pos_stamp(durable),
+                         .behind_bytes = peer->stream->unacked_bytes,
+                         .repaired_bytes = peer->repaired_bytes,
+                         .repaired_objects = peer->repaired_objects,
+                         .repair_ns = peer_joins(p, peer) ? now - peer->repair_began : 0,
+                         .repair_left_ns = peer_joins(p, peer) ? repair_left(p, peer) : UINT64_MAX};
 }
 
 void primary_status(const struct replica_manager *rm, struct rm_status *out)
 {
     const struct primary *p = (const struct primary *)(const void *)rm;
     *out = p->status;
-    out->part = part_name(p->part);
-    out->role = p->part == PART_JOINING ? RM_JOINING : RM_ORDINARY;
-    out->leads = p->part == PART_PRIMARY;
-    out->member = (out->leads || p->part == PART_BACKUP) &&
+    out->part = role_name(p->role.kind);
+    out->role = p->role.kind == ROLE_JOINING ? RM_JOINING : RM_ORDINARY;
+    out->leads = is_primary(p);
+    out->member = (out->leads || p->role.kind == ROLE_BACKUP) &&
                   (!p->agreement->is_member || p->agreement->is_member(p));
     out->view = p->group.view;
     out->proposed = p->proposal.active ? p->proposal.view : (struct view){0};
@@ -81,7 +83,7 @@ void primary_status(const struct replica_manager *rm, struct rm_status *out)
     out->doubts_view = p->durability.doubts;
     out->limits = out->leads && replica_has_limits(p->replica);
     out->committed = p->group.committed;
-    out->durable = p->durable;
+    out->durable = log_pos_stamp(p->durable);
     out->last = store_last_stamp(p->store);
     if (p->agreement->says) {
         struct message here = {.position.last = out->last, .position.durable = out->durable};
@@ -97,7 +99,7 @@ void primary_status(const struct replica_manager *rm, struct rm_status *out)
     clients_status(p->clients, out);
     repair_status(p->repair, out);
     for (uint32_t i = 0; i < p->peer_count; i++)
-        if (!follows_along(p, p->peers[i].node))
+        if (!is_guest(p->peers[i].node))
             peer_status(p, &p->peers[i], &out->peers[out->peer_count++]);
 }
 
@@ -105,19 +107,18 @@ void primary_check(const struct replica_manager *rm)
 {
     const struct primary *p = (const struct primary *)(const void *)rm;
     INVARIANT(p->group.view.number == 0 || view_sound(&p->group.view));
-    INVARIANT(p->part != PART_PRIMARY || p->group.view.primary == p->self);
-    INVARIANT(p->part != PART_PRIMARY || (p->group.whole && !p->durability.forgot)); /* L7, M3 */
-    INVARIANT(!p->settled || p->part == PART_PRIMARY);                               /* L4 */
-    INVARIANT(!p->settled || !stamp_less(p->group.committed, p->settle));
-    INVARIANT(!stamp_less(store_last_stamp(p->store), p->durable) || !p->group.whole); /* F2 */
+    INVARIANT(!is_primary(p) || p->group.view.primary == p->self);
+    INVARIANT(!is_primary(p) || (p->group.whole && !p->durability.forgot)); /* L7, M3 */
+    INVARIANT(is_primary(p) || !p->group.yielded);                          /* YD2 */
+    INVARIANT(!is_settled(p) ||
+              oplog_includes(p->log, oplog_committed(p->log), as_primary(p)->inherited)); /* L4 */
+    INVARIANT(oplog_includes(p->log, oplog_last(p->log), p->durable) || !p->group.whole); /* F2 */
     INVARIANT(!repair_copies(p->repair) || !p->group.whole);
     clients_check(p->clients);
-    for (const struct record *r = p->window.first; r; r = r->next)
-        INVARIANT(r->next ? stamp_equal(r->stamp, r->next->before) : r == p->window.last);
-    if (p->part == PART_PRIMARY)
+    window_check(&p->window);
+    if (is_primary(p))
         for (uint32_t i = 0; i < p->group.view.count; i++) {
-            const struct peer *peer =
-                peer_find((struct primary *)(uintptr_t)p, p->group.view.members[i]);
-            INVARIANT(p->group.view.members[i] == p->self || (peer && peer->member));
+            const struct peer *peer = peer_find(p, p->group.view.members[i]);
+            INVARIANT(p->group.view.members[i] == p->self || (peer && peer_counts(p, peer)));
         }
 }

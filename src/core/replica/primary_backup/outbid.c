@@ -13,7 +13,7 @@ void outbid_hear(struct primary *p, const struct message *m)
 {
     struct outbid *o = &p->outbid;
     const uint64_t own = p->group.view.number;
-    if (m->number <= own || p->part != PART_PRIMARY || o->claimed > own ||
+    if (m->number <= own || !is_primary(p) || o->claimed > own ||
         (m->kind != MESSAGE_WHERE && m->kind != MESSAGE_REQUEST))
         return;
     if (m->guest || m->number - own > JUMPS_MOST * view_beyond_unseen(0)) /* OB3 */
@@ -25,8 +25,8 @@ void outbid_hear(struct primary *p, const struct message *m)
 static bool has_confirmed(struct primary *p, uint32_t node)
 {
     const struct peer *peer = peer_find(p, node);
-    return node == p->self ||
-           (peer && view_has(&p->group.view, node) && peer->lease > p->outbid.since);
+    return node == p->self || (peer && view_has(&p->group.view, node) &&
+                               progress_of(p, peer)->lease > p->outbid.since);
 }
 
 /* OB1, OB2. 0: there is none. */
@@ -56,7 +56,7 @@ static void tell_waiting(struct primary *p, uint32_t absent)
 void outbid_tick(struct primary *p)
 {
     struct outbid *o = &p->outbid;
-    if (p->part != PART_PRIMARY || o->claimed <= p->group.view.number)
+    if (!is_primary(p) || o->claimed <= p->group.view.number)
         o->claimed = 0;
     /* In a routine view change, a client is ahead for a moment. */
     if (!o->claimed || now_ns(p) - o->since < p->timing.failover || MUTANT(foreign_view_stands))

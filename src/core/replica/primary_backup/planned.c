@@ -8,8 +8,7 @@
 
 static bool may_yield_to(const struct primary *p, uint32_t to)
 {
-    return p->part == PART_PRIMARY && !p->group.yields && to != p->self &&
-           view_has(&p->group.view, to);
+    return is_primary(p) && !p->group.yields && to != p->self && view_has(&p->group.view, to);
 }
 
 void planned_hand_over(struct replica_manager *rm, uint32_t to, enum successor_history successor,

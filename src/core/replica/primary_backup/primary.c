@@ -1,39 +1,41 @@
 /* SPDX-License-Identifier: MIT
  *
- * primary.c: primary copy: its law, its beginning and end, and what arrives.
+ * primary.c: the replica manager of primary-backup replication: the rules of the protocol, its
+ * start and end, its timer, and the dispatch of messages. safety.h derives the safety properties
+ * from these rules, role.h has the roles, and oplog.h the positions in the log.
  *
  * Definitions
- *   record     one committed write set, at its stamp; it names the stamp of the one before it
- *   view       {number, primary, members}, in the registry; members hold all that was acknowledged
- *   reign      the time for which this node is the primary without a break
- *   committed  durable at every member: it cannot be lost while one of them is left
- *   settled    everything that the primary had when its reign began is committed
- *   frozen     nothing is taken from the primary of this view, nor said to it
- *   whole      the store is the volume as it was at its last stamp; torn otherwise (repair/copy.c)
+ *   record     one write set, with its timestamp and that of the record before it
+ *   view       {number, primary, members}, in the registry
+ *   term       the time for which this replica is the primary without a break
+ *   committed  held by every member: it cannot be lost while one of them is left
+ *   settled    everything that the primary had when its term began is committed
+ *   frozen     it takes nothing from the primary of this view, and sends it nothing
+ *   whole      the store is the volume as it was at its last record; else torn (repair/copy.c)
  *   diverged   having a record that no later view has
  *
- * Law
+ * Invariants
  *   L1  There is one sequence of views: each has a greater number than the one that it replaces
  *       by compare-and-swap. The members of a view are members of the one before it that were in
- *       touch with its primary, or joined or stopped (shutdown.h) with all records. Only a person
- *       may begin one with a whole replica from outside: when they are lost for good
+ *       touch with its primary, or joined or stopped (shutdown.h) with all records. Only an
+ *       administrator may begin one with a whole replica from outside, when all members are lost
  *       (node/cell/volumes/rescue.c).
- *   L2  A change of view whose outcome is not known counts as made and as not made: whoever it
- *       would add has to have every record before it is acknowledged, and holds back the lease;
- *       whoever proposed itself stands still.
+ *   L2  A proposal whose outcome is unknown counts as accepted and as refused. A replica that it
+ *       would add must have every record before that is committed, and must grant the lease. A
+ *       candidate neither serves nor follows meanwhile.
  *   L3  The primary answers only while each member has answered a heartbeat that was sent within
  *       timing.lease. A member proposes another primary only when it has heard nothing for
  *       timing.suspect, which is longer, or was told that the primary has stopped.
- *   L4  The primary serves when it is settled: what was in flight at the end of the view before is
- *       in the view, or in none, before anything is answered.
- *   L5  A candidate is frozen from the moment it begins, so nothing can be committed without it in
- *       the old view; it takes the records that other members have more before it proposes.
- *   L6  A primary that lost its memory begins a new view: what it said before was said in another.
- *   L7  Records of a store are those of the primary's, in their order, up to its last: or it is
- *       torn, or diverged and not a member.
- *   L8  Others are judged by their silence up to the last tick but one: what had come by then has
- *       been read. Who has stood still, or was busy for long, gives them two heartbeats more: they
- *       may have stood still with it. Where that recurs, timeouts grow (detector.c).
+ *   L4  The primary serves when it is settled. So a record that was in flight at the end of the
+ *       view before is committed, or gone for good, before anything is answered.
+ *   L5  A candidate is frozen from the moment it begins, so nothing more can be committed in the
+ *       old view. It takes the other members' further records before it proposes.
+ *   L6  A primary that has restarted begins a new view. So one view has one writer.
+ *   L7  The log of a replica is a prefix of the primary's, unless it is torn or has diverged. Then
+ *       it holds back all commits until it has left the view.
+ *   L8  Others are judged by their silence up to the last tick but one, because what had come by
+ *       then has been read. A replica that was paused, or busy for long, gives them two heartbeats
+ *       more: they may have been paused with it. Where that recurs, timeouts grow (detector.c).
  *   L9  A primary from outside the last view answers nothing, not even reads, until that view's
  *       client leases have ended. Its log may have records that their holders have not seen.
  *       Until then it takes in no member, which could succeed it and show them. It waits again if
@@ -42,82 +44,18 @@
  *       member, and no member is asked. So its primary also needs a lease from the registry: it
  *       answers only for timing.lease after it has read or written the view there.
  *
- * Transitions
- *   looking --registry--> backup | joining | candidate (it was the primary: L6)
- *   backup --silence, resignation--> candidate --compare-and-swap--> primary
- *   candidate --the primary lives, another won, the registry is out of reach--> backup | joining
- *   primary --a later view, resignation--> backup | joining
- *   joining --it has all, the primary's compare-and-swap--> backup
- *
  * Sources: Lin, Yang, Zhang and Zhou, "PacificA" (2008), sections 2 and 3: views, leases,
  * reconciliation; Oki and Liskov, "Viewstamped Replication" (1988): what a new view must know;
  * Liskov and Cowling (2012), section 4.3: recovery without memory.
  */
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "core/contract/sessions.h"
 #include "core/contract/traits.h"
 #include "core/replica/ancestry.h"
-#include "core/replica/clients/planned_move.h"
 #include "core/replica/lineage.h"
 #include "core/replica/primary_backup/active/aftermath.h"
 #include "core/replica/primary_backup/active/hosted.h"
 #include "core/replica/primary_backup/private.h"
 #include "core/replica/primary_backup/shutdown.h"
-
-/* --- what all parts use --- */
-
-struct peer *peer_find(struct primary *p, uint32_t node)
-{
-    for (uint32_t i = 0; i < p->peer_count; i++)
-        if (p->peers[i].node == node)
-            return &p->peers[i];
-    return NULL;
-}
-
-/* Machines that take the volume along take no place from replicas, nor replicas from them. */
-static bool make_place(struct primary *p, bool along)
-{
-    uint32_t count = 0;
-    struct peer *idle = NULL; /* one that counts no more */
-    for (uint32_t i = 0; i < p->peer_count; i++) {
-        struct peer *peer = &p->peers[i];
-        if (follows_along(p, peer->node) != along)
-            continue;
-        count++;
-        if (!peer->member && !peer->joining && !peer->stream->reading)
-            idle = peer;
-    }
-    if (count < (along ? ALONG_MAX : GROUP_MAX))
-        return true;
-    if (!idle)
-        return false;
-    stream_free(idle);
-    *idle = p->peers[--p->peer_count];
-    return true;
-}
-
-struct peer *peer_need(struct primary *p, uint32_t node)
-{
-    struct peer *peer = peer_find(p, node);
-    if (peer || node == p->self)
-        return peer;
-    if (!make_place(p, follows_along(p, node)))
-        return NULL;
-    peer = &p->peers[p->peer_count++];
-    *peer = (struct peer){.node = node, .heard = now_ns(p)};
-    stream_init(p, peer);
-    return peer;
-}
-
-bool follows_along(const struct primary *p, uint32_t node)
-{
-    (void)p;
-    return node > RECORD_NODE_LAST;
-}
 
 bool is_assigned(const struct primary *p, uint32_t node)
 {
@@ -153,11 +91,12 @@ static void synced(struct store_sync *sync, enum err err)
     }
     if (!p->votes) /* where replicas vote, a slow disk is never taken for a failed one */
         delays_note(&p->detector.delays, p->sync_began + p->timing.heartbeat, now_ns(p));
-    p->durable = MUTANT(sync_covers_later_records) ? store_last_stamp(p->store) : p->sync_stamp;
-    while (p->own_unacked && !stamp_less(p->durable, p->own_unacked->stamp))
+    p->durable = MUTANT(sync_covers_later_records) ? oplog_last(p->log) : p->sync_to;
+    while (p->own_unacked &&
+           oplog_includes(p->log, p->durable, oplog_at(p->log, p->own_unacked->stamp)))
         p->own_unacked = p->own_unacked->next;
-    if (p->part == PART_PRIMARY)
-        stream_commit(p);
+    if (is_primary(p))
+        commit_advance(p);
     else
         follow_ack(p);
     if (durability_wants_more(p))
@@ -167,14 +106,14 @@ static void synced(struct store_sync *sync, enum err err)
 
 void sync_kick(struct primary *p)
 {
-    struct stamp last = store_last_stamp(p->store);
+    const struct log_pos last = oplog_last(p->log);
     generation_note(p);
     if (p->contract.durable == DURABLE_ANSWERED)
         p->durability.wanted = last;
-    if (p->syncing || p->broken || stamp_equal(last, p->durable))
+    if (p->syncing || p->broken || oplog_equal(p->log, last, p->durable))
         return;
     p->syncing = true;
-    p->sync_stamp = last;
+    p->sync_to = last;
     p->sync_began = now_ns(p);
     p->durability.unsynced = 0;
     p->sync.done = synced;
@@ -234,12 +173,12 @@ static bool busy(const struct primary *p)
 
 static bool stops_late(const struct primary *p)
 {
-    return since_promises(p, p->stop_since) > 2 * p->timing.heartbeat + p->timing.retry;
+    return time_since_leases(p, p->stop_since) > 2 * p->timing.heartbeat + p->timing.retry;
 }
 
 static bool may_stop(const struct primary *p)
 {
-    return !busy(p) && !p->group.yields && (p->part != PART_PRIMARY || stops_late(p));
+    return !busy(p) && !p->group.yields && (!is_primary(p) || stops_late(p));
 }
 
 static void stop_tick(struct primary *p)
@@ -252,7 +191,7 @@ static void stop_tick(struct primary *p)
         return;
     if (!p->broken)
         lineage_save_last(p->lineage, p->store);
-    if (p->part == PART_PRIMARY || (p->part == PART_BACKUP && !p->resigned))
+    if (is_primary(p) || (p->role.kind == ROLE_BACKUP && !as_follower(p)->resigned))
         resign(p);
     clients_turn_away(p->clients);
     void (*stopped)(void *ctx) = p->stopped;
@@ -283,11 +222,11 @@ static void tick(struct env_timer *timer)
     p->agreement->tick(p);
     outbid_tick(p);
     fence_keep(p);
-    if (p->part == PART_PRIMARY) {
+    if (is_primary(p)) {
         stream_pump_all(p);
         room_tick(p);
         clients_tick(p->clients);
-    } else if (p->part == PART_BACKUP || p->part == PART_JOINING) {
+    } else if (p->role.kind == ROLE_BACKUP || p->role.kind == ROLE_JOINING) {
         follow_tick(p);
     }
     hand_over_tick(p);
@@ -310,49 +249,17 @@ static void tick(struct env_timer *timer)
 
 /* --- what arrives --- */
 
-/* clients/client_leases.c, HI1. Release 0.6 leaves out the leases that it has inherited. */
-static void shorten_leases(struct primary *p, const struct message *m, uint64_t left_ns)
-{
-    if (wire_has(m->version, WIRE_FEATURE_INHERITED_LEASES))
-        clients_inherit_leases_for(p->clients, left_ns);
-}
-
 static void moved(struct primary *p, uint32_t from, const struct message *m)
 {
     (void)from;
-    const struct view *view = m->kind == MESSAGE_MOVED ? &m->moved.view : &m->take_over.view;
-    if (m->kind == MESSAGE_TAKE_OVER)
-        p->fence.appointed_in = view->number;
-    if (view_sound(view))
-        p->agreement->learn(p, view, 0);
-    /* Nothing is owed by whoever handed it over. */
-    if (m->kind == MESSAGE_TAKE_OVER && m->take_over.leases_ended && p->part == PART_PRIMARY &&
-        p->group.reign_from == m->take_over.view.number && !planned_move_await_files(p->clients))
-        shorten_leases(p, m, 0);
-}
-
-static void resigned(struct primary *p, uint32_t from, const struct message *m)
-{
-    if (m->number != p->group.view.number)
-        return;
-    if (from == p->group.view.primary && p->part == PART_BACKUP) {
-        MARK(primary_resigned);
-        p->primary_resigned = true;
-        shorten_leases(p, m, m->resign.leases_ns);
-        p->heard = now_ns(p);
-        if (m->resign.successor && m->resign.successor != p->self) /* that one first */
-            p->stands_back_until = p->heard + 2 * p->timing.heartbeat;
-        else if (m->resign.successor && p->group.whole && !p->group.stopping && !p->broken)
-            p->agreement->stand(p);
-    } else if (p->part == PART_PRIMARY && peer_find(p, from)) {
-        peer_find(p, from)->resigned = true;
-    }
+    if (view_sound(&m->moved.view))
+        p->agreement->learn(p, &m->moved.view, 0);
 }
 
 static void acknowledged(struct primary *p, uint32_t from, const struct message *m)
 {
     struct peer *peer = peer_find(p, from);
-    if (p->part != PART_PRIMARY || m->number != p->group.view.number || !peer)
+    if (!is_primary(p) || m->number != p->group.view.number || !peer)
         return;
     if (!durability_believes(p, peer, m))
         return;
@@ -361,10 +268,14 @@ static void acknowledged(struct primary *p, uint32_t from, const struct message 
 }
 
 static void (*const handlers[])(struct primary *p, uint32_t from, const struct message *m) = {
-    [MESSAGE_MOVED] = moved,          [MESSAGE_HEARD] = lease_heard,
-    [MESSAGE_RECORD] = follow_record, [MESSAGE_ACK] = acknowledged,
-    [MESSAGE_RESIGN] = resigned,      [MESSAGE_JOIN] = join_asked,
-    [MESSAGE_TAKE_OVER] = moved,      [MESSAGE_SYNC] = durability_asked,
+    [MESSAGE_MOVED] = moved,
+    [MESSAGE_HEARD] = lease_heard,
+    [MESSAGE_RECORD] = follow_record,
+    [MESSAGE_ACK] = acknowledged,
+    [MESSAGE_RESIGN] = resignation_came,
+    [MESSAGE_JOIN] = join_asked,
+    [MESSAGE_TAKE_OVER] = hand_over_came,
+    [MESSAGE_SYNC] = durability_asked,
 };
 
 static void deliver(struct replica_manager *rm, uint32_t from, const struct message *m)
@@ -373,12 +284,12 @@ static void deliver(struct replica_manager *rm, uint32_t from, const struct mess
     if (memcmp(m->volume, p->group.identity.uuid, sizeof m->volume) != 0 ||
         chunks_deliver(p, from, m))
         return;
-    if (p->part == PART_LOOKING && (m->kind != MESSAGE_WHERE || reader_goes_on(p))) {
+    if (p->role.kind == ROLE_STARTING && (m->kind != MESSAGE_WHERE || reader_goes_on(p))) {
         reader_hears(p, from, m); /* else the registry has the first word */
         return;
     }
-    if (from > RECORD_NODE_LAST && message_kind_sender(m->kind) > SENDER_GUEST &&
-        !p->contract.apart && !p->group.exports)
+    if (is_guest(from) && message_kind_sender(m->kind) > SENDER_GUEST && !p->contract.apart &&
+        !p->group.exports)
         return;
     struct peer *peer = peer_find(p, from);
     if (peer) {
@@ -407,14 +318,14 @@ static void lost(struct replica_manager *rm, uint32_t node)
     if (!peer->lost)
         peer->lost = now_ns(p);
     detector_lost(peer);
-    if (follows_along(p, node)) { /* it comes back with another number */
+    if (is_guest(node) && is_primary(p)) { /* it comes back with another number */
         stream_stop(peer);
         repair_withdraw(p->repair, node);
-        peer->joining = false;
+        progress_event(p, peer, PEER_STOPS_JOINING);
     }
     if (p->agreement->lost)
         p->agreement->lost(p, peer);
-    if (p->part == PART_PRIMARY && peer->stream->mode == STREAM_WINDOW)
+    if (is_primary(p) && peer->stream->mode == STREAM_WINDOW)
         stream_stop(peer); /* what it has, it says when it is heard of again */
 }
 
@@ -458,8 +369,7 @@ static enum err make(const struct rm_options *options, struct store *store,
     p->lineage = options->guard->lineage;
     p->failed = options->failed;
     p->group.ctx = options->ctx;
-    p->part = PART_LOOKING;
-    p->durable = store_last_stamp(store); /* what a start found is durable */
+    p->role = (struct role){.kind = ROLE_STARTING};
     arena_init(&p->group.arena);
     struct bytes note = store_note(store);
     p->group.whole = (note.len && note.data[0] == 'W') || MUTANT(empty_is_whole);
@@ -470,6 +380,8 @@ static enum err make(const struct rm_options *options, struct store *store,
         free(p);
         return err;
     }
+    p->log = oplog_new(store, &p->window, &p->group);
+    p->durable = oplog_last(p->log); /* what a start has found is durable */
     replica_count_versions(p->replica);
     replica_keep_ancestry(p->replica);
     if (p->contract.apart)
@@ -486,8 +398,9 @@ static enum err make(const struct rm_options *options, struct store *store,
     store_on_record(store, recorded, p);
     chunks_begin(p, options->chunks);
     durability_begin(p);
-    p->heard = now_ns(p);
-    clients_inherit_leases(p->clients); /* it may have been the primary just now */
+    as_follower(p)->heard = now_ns(p);
+    if (!MUTANT(start_forgets_leases) || p->agreement == &by_views)
+        clients_learn_leases(p->clients, (struct lease_news){.kind = LEASES_POSSIBLE});
     p->tick.fire = tick;
     p->env->ops->timer_start(p->env, &p->tick, p->timing.heartbeat / 4);
     reader_begin(p);
@@ -581,20 +494,7 @@ static void stands(struct replica_manager *rm, enum fence_cause cause)
 
 static void hand_over(struct replica_manager *rm, uint32_t to, rm_done *done, void *ctx)
 {
-    struct primary *p = primary_of(rm);
-    if (p->part != PART_PRIMARY || p->group.yields || p->group.view.count < 2) {
-        done(ctx, p->group.yields ? ERR_BUSY : ERR_NOTSUP);
-    } else if (to && (to == p->self || !view_has(&p->group.view, to))) {
-        done(ctx, ERR_INVAL);
-    } else {
-        p->group.yields = true;
-        p->group.yielded = false;
-        p->handing.to = to;
-        p->handing.since = now_ns(p);
-        p->handing.done = done;
-        p->handing.ctx = ctx;
-        hand_over_tick(p);
-    }
+    hand_over_begin(primary_of(rm), to, done, ctx);
 }
 
 static void ignore(void *ctx, enum err err)
@@ -610,13 +510,14 @@ static void stop(struct replica_manager *rm, void (*done)(void *ctx), void *ctx)
     p->stopped = done;
     p->stopped_ctx = ctx;
     replica_stop_waiting(p->replica, 0, ERR_MOVED);
-    if (p->part == PART_PRIMARY && !p->group.yields)
+    if (is_primary(p) && !p->group.yields)
         hand_over(rm, 0, ignore, NULL);
     p->group.stopping = true;
 }
 
 static void free_rest(struct primary *p)
 {
+    oplog_free(p->log);
     window_free(&p->window);
     arena_free(&p->group.arena);
     free(p);

@@ -11,9 +11,9 @@
 enum probe_proposal { PROPOSAL_NONE, PROPOSAL_SENT, PROPOSAL_UNSURE, PROPOSAL_REPEATED };
 
 struct primary_probe {
-    enum primary_part part;
-    uint64_t view, reign_from; /* numbers: of the view that it knows; of its first as primary */
-    uint32_t primary;          /* of that view */
+    enum replica_role role;
+    uint64_t view, term_from; /* numbers: of the view that it knows; of its first as primary */
+    uint32_t primary;         /* of that view */
     struct stamp last, durable, committed;
     uint64_t frozen_until; /* after it has answered a flush in this view; else 0 */
     enum probe_proposal proposal;

@@ -39,30 +39,35 @@ static bool is_leaving(const struct primary *p, const struct peer *peer)
 {
     if (MUTANT(reader_leaves_with_lease))
         return false;
-    return peer->leaves || (p->proposal.active && !view_has(&p->proposal.view, peer->node));
+    return progress_of(p, peer)->reader.leaves ||
+           (p->proposal.active && !view_has(&p->proposal.view, peer->node));
 }
 
 void reader_promise(struct primary *p, struct peer *peer, struct message *m)
 {
     uint64_t now = now_ns(p), left = 0;
     m->heartbeat.reads_from_ns = m->heartbeat.reads_for_ns = 0;
-    if (!contract_reads_here(&p->contract) || !peer->member || !peer->clock)
+    if (!contract_reads_here(&p->contract) || !peer_counts(p, peer) ||
+        !progress_of(p, peer)->reader.clock)
         return;
     if (lease_serves(p) && !p->group.yields && !is_leaving(p, peer))
         left = lease_left(p);
     if (left == 0)
         return;
-    m->heartbeat.reads_from_ns = peer->clock;
-    m->heartbeat.reads_for_ns = now - peer->clock_at + left;
-    if (now + left + left / 4 > peer->reads_until) /* clocks may differ */
-        peer->reads_until = now + left + left / 4;
+    m->heartbeat.reads_from_ns = progress_of(p, peer)->reader.clock;
+    m->heartbeat.reads_for_ns = now - progress_of(p, peer)->reader.clock_at + left;
+    if (now + left + left / 4 > progress_of(p, peer)->reader.until) /* clocks may differ */
+        progress_of(p, peer)->reader.until = now + left + left / 4;
 }
 
 /* The primary before this one may have given it one just before. */
 bool reader_lasts(const struct primary *p, const struct peer *peer)
 {
-    uint64_t inherited = contract_reads_here(&p->contract) ? p->reign_began + p->timing.suspect : 0;
-    uint64_t until = peer->reads_until > inherited ? peer->reads_until : inherited;
+    uint64_t inherited =
+        contract_reads_here(&p->contract) ? as_primary(p)->began + p->timing.suspect : 0;
+    uint64_t until = progress_of(p, peer)->reader.until > inherited
+                         ? progress_of(p, peer)->reader.until
+                         : inherited;
     return now_ns(p) < until && !MUTANT(reader_leaves_with_lease);
 }
 
@@ -70,19 +75,21 @@ void reader_promised(struct primary *p, const struct message *m)
 {
     uint64_t from = m->heartbeat.reads_from_ns, span = m->heartbeat.reads_for_ns;
     uint64_t until = from + span;
-    if (span && span <= 2 * p->timing.lease && from <= now_ns(p) && until > p->reads_until)
-        p->reads_until = until;
+    if (span && span <= 2 * p->timing.lease && from <= now_ns(p) &&
+        until > as_follower(p)->reads_until)
+        as_follower(p)->reads_until = until;
 }
 
 bool reader_serves(const struct primary *p)
 {
-    return p->part == PART_BACKUP && p->group.whole && !p->broken && !p->durability.forgot &&
-           (now_ns(p) < p->reads_until || MUTANT(reader_without_lease));
+    return p->role.kind == ROLE_BACKUP && p->group.whole && !p->broken && !p->durability.forgot &&
+           (now_ns(p) < as_follower(p)->reads_until || MUTANT(reader_without_lease));
 }
 
 bool reader_may_leave_out(const struct primary *p)
 {
-    return !contract_reads_here(&p->contract) || now_ns(p) - p->heard > p->timing.suspect ||
+    return !contract_reads_here(&p->contract) ||
+           now_ns(p) - as_follower(p)->heard > p->timing.suspect ||
            MUTANT(resigned_readers_forgotten);
 }
 
@@ -94,23 +101,23 @@ bool reader_may_leave_out(const struct primary *p)
 /* What it has not heard to be committed, it will not hear soon. */
 static bool is_alone(const struct primary *p)
 {
-    return p->part == PART_PRIMARY ? !lease_held(p)
-                                   : now_ns(p) - p->heard > 2 * p->timing.heartbeat;
+    return is_primary(p) ? !lease_held(p)
+                         : now_ns(p) - as_follower(p)->heard > 2 * p->timing.heartbeat;
 }
 
 /* One that has left the view has only the state that it pinned as a member: a copy ends that. */
 static bool has_state(const struct primary *p)
 {
-    bool knows = p->part == PART_JOINING
-                     ? stamp_less(STAMP_ZERO, p->noted.held)
-                     : p->part != PART_LOOKING || stamp_less(STAMP_ZERO, p->group.committed);
+    bool knows = p->role.kind == ROLE_JOINING
+                     ? !log_pos_is_start(p->noted.held)
+                     : p->role.kind != ROLE_STARTING || !log_pos_is_start(oplog_committed(p->log));
     return contract_reads_alone(&p->contract) && knows && p->group.whole && !p->broken &&
            !p->durability.forgot;
 }
 
 bool reader_goes_on(const struct primary *p)
 {
-    return has_state(p) && (p->part != PART_JOINING || is_alone(p));
+    return has_state(p) && (p->role.kind != ROLE_JOINING || is_alone(p));
 }
 
 /* Behind the letter that says whether the store is whole. */
@@ -119,8 +126,7 @@ static struct bytes encode(const struct primary *p, uint8_t out[NOTED_BYTES])
     const struct view *view = &p->group.view;
     struct cursor cur = cursor_over(out, NOTED_BYTES);
     put_u8(&cur, 'W');
-    put_u64(&cur, p->group.committed.time);
-    put_u32(&cur, p->group.committed.node);
+    stamp_put(&cur, p->group.committed);
     put_u64(&cur, view->number);
     put_u64(&cur, view->lapse);
     put_u32(&cur, view->primary);
@@ -135,8 +141,7 @@ bool reader_decode(struct bytes note, struct stamp *committed, struct view *view
 {
     struct cursor cur = cursor_over(note.data, note.len);
     get_u8(&cur);
-    committed->time = get_u64(&cur);
-    committed->node = get_u32(&cur);
+    *committed = stamp_get(&cur);
     *view = (struct view){.number = get_u64(&cur)};
     view->lapse = get_u64(&cur);
     view->primary = get_u32(&cur);
@@ -150,11 +155,11 @@ void reader_note(struct primary *p)
 {
     uint64_t now = now_ns(p);
     uint8_t note[NOTED_BYTES];
-    if (!reader_goes_on(p) || (p->part != PART_PRIMARY && p->part != PART_BACKUP))
+    if (!reader_goes_on(p) || (!is_primary(p) && p->role.kind != ROLE_BACKUP))
         return;
-    bool same = stamp_equal(p->noted.committed, p->group.committed) &&
+    bool same = oplog_equal(p->log, p->noted.committed, oplog_committed(p->log)) &&
                 p->noted.view == p->group.view.number;
-    if (same || !stamp_equal(p->group.committed, store_last_stamp(p->store))) {
+    if (same || !oplog_equal(p->log, oplog_committed(p->log), oplog_last(p->log))) {
         p->noted.rests = now;
         return;
     }
@@ -165,34 +170,35 @@ void reader_note(struct primary *p)
         p->noted.rests = now;
         return;
     }
-    p->noted.committed = p->group.committed;
+    p->noted.committed = oplog_committed(p->log);
     p->noted.view = p->group.view.number;
 }
 
 void reader_release(struct primary *p)
 {
-    if (stamp_less(STAMP_ZERO, p->noted.held))
+    if (!log_pos_is_start(p->noted.held))
         store_unpin(p->store, &p->noted.pin);
-    p->noted.held = p->group.held = STAMP_ZERO;
+    p->noted.held = LOG_START;
+    p->group.held = STAMP_ZERO;
 }
 
 void reader_hold(struct primary *p)
 {
-    struct stamp committed = p->group.committed;
+    const struct log_pos committed = oplog_committed(p->log);
     if (!contract_reads_alone(&p->contract))
         return;
     if (!has_state(p)) {
         reader_release(p);
         return;
     }
-    if (!stamp_equal(committed, p->noted.held) &&
-        stamp_equal(committed, store_last_stamp(p->store)) &&
+    if (!oplog_equal(p->log, committed, p->noted.held) &&
+        oplog_equal(p->log, committed, oplog_last(p->log)) &&
         !prepared_hides(p->clients)) { /* RL6 */
         reader_release(p);
-        store_pin(p->store, committed, &p->noted.pin);
+        store_pin(p->store, log_pos_stamp(committed), &p->noted.pin);
         p->noted.held = committed;
     }
-    p->group.held = is_alone(p) ? p->noted.held : STAMP_ZERO;
+    p->group.held = log_pos_stamp(is_alone(p) ? p->noted.held : LOG_START);
 }
 
 void reader_begin(struct primary *p)
@@ -203,7 +209,7 @@ void reader_begin(struct primary *p)
     if (!contract_reads_alone(&p->contract) || !p->group.whole ||
         !reader_decode(note, &committed, &view) || !view_has(&view, p->self))
         return;
-    p->group.committed = committed;
+    oplog_commit(p->log, oplog_at(p->log, committed));
     p->noted.found = view;
 }
 

@@ -34,8 +34,8 @@ static bool could_hold_volume(const struct primary *p, uint64_t disk_bytes)
 
 bool room_to_spare(const struct primary *p, const struct peer *peer)
 {
-    return peer->member && !peer->resigned && !peer->lost && peer->space.state == SPACE_THERE &&
-           peer->space.left >= SPARE_BYTES &&
+    return peer_counts(p, peer) && !peer_is_expelled(p, peer) && !peer->lost &&
+           peer->space.state == SPACE_THERE && peer->space.left >= SPARE_BYTES &&
            silence_since(p, peer->heard) < p->timing.suspect + detector_margin(p);
 }
 
@@ -83,7 +83,7 @@ void room_received(struct primary *p, struct peer *peer, const struct message *m
         return;
     if (m->kind == MESSAGE_HEARTBEAT && peer->node == p->group.view.primary)
         p->full_told = m->heartbeat.full_places;
-    else if (m->kind == MESSAGE_HEARD && p->part == PART_PRIMARY && !peer->member)
+    else if (m->kind == MESSAGE_HEARD && is_primary(p) && !peer_counts(p, peer))
         note_space(p, peer, &m->position.space);
 }
 
@@ -127,7 +127,7 @@ void room_tick(struct primary *p)
 static uint64_t full_places(const struct primary *p)
 {
     uint64_t bits = 0;
-    if (p->part != PART_PRIMARY)
+    if (!is_primary(p))
         return p->full_told;
     for (uint32_t i = 0; i < p->peer_count; i++) {
         const struct rm_place *place = p->peers[i].full ? place_find(p, p->peers[i].node) : NULL;
@@ -185,7 +185,7 @@ enum store_space room_worst(const struct primary *p)
     for (uint32_t i = 0; i < p->peer_count; i++) {
         const struct peer *peer = &p->peers[i];
         uint32_t state = room_evicts(p, peer) ? SPACE_AWAITED : peer->space.state;
-        if (peer->member && state > worst)
+        if (peer_counts(p, peer) && state > worst)
             worst = state;
     }
     return worst > SPACE_NONE ? SPACE_NONE : (enum store_space)worst;
@@ -207,7 +207,7 @@ void room_least(struct primary *p, struct message *m)
         const struct peer *peer = &p->peers[i];
         if (peer->full && p->agreement->space(p) != SPACE_NONE)
             continue; /* changes go on without it */
-        if (peer->member && peer->space.total && peer->space.left < m->terms.space.left)
+        if (peer_counts(p, peer) && peer->space.total && peer->space.left < m->terms.space.left)
             m->terms.space =
                 (struct message_space){.total = peer->space.total, .left = peer->space.left};
     }

@@ -5,6 +5,7 @@
 #include "core/replica/primary_backup/shutdown.h"
 
 #include "core/replica/lineage.h"
+#include "core/replica/primary_backup/private.h"
 #include "core/replica/primary_backup/quorum/voting.h"
 
 #define DELAY_MOST_NS UINT64_C(2000000000)
@@ -22,9 +23,10 @@ void shutdown_hear(const struct primary *p, struct peer *peer, const struct mess
     /* A view change may have crossed the message. */
     bool is_recent = m->number + 1 >= p->group.view.number && m->number <= p->group.view.number + 1;
     bool stops = m->kind == MESSAGE_RESIGN && is_recent && view_has(&p->group.view, peer->node) &&
-                 p->part != PART_JOINING;
-    bool is_prefix = stops && stream_is_in_log(p, peer, m->resign.stops_with);
-    peer->stopped_with = is_prefix ? m->resign.stops_with : STAMP_ZERO;
+                 p->role.kind != ROLE_JOINING;
+    struct log_pos end =
+        stops ? log_pos_claim(m->resign.stops_with, m->resign.timeline) : LOG_START;
+    peer->stopped_with = progress_match(p, peer, &end) ? end : LOG_START;
     peer->stopped_in = m->number;
 }
 
@@ -38,13 +40,13 @@ static bool may_have_led(const struct primary *p, const struct peer *peer)
 void shutdown_follow(struct primary *p)
 {
     for (struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
-        if (p->part == PART_JOINING || may_have_led(p, peer))
-            peer->stopped_with = STAMP_ZERO;
+        if (p->role.kind == ROLE_JOINING || may_have_led(p, peer))
+            peer->stopped_with = LOG_START;
 }
 
 bool shutdown_has_stopped(const struct peer *peer)
 {
-    return stamp_less(STAMP_ZERO, peer->stopped_with);
+    return !log_pos_is_start(peer->stopped_with);
 }
 
 bool shutdown_is_complete(const struct primary *p, const struct peer *peer)
@@ -53,10 +55,10 @@ bool shutdown_is_complete(const struct primary *p, const struct peer *peer)
     if (!shutdown_has_stopped(peer) || !is_assigned(p, peer->node))
         return false;
     clients_status(p->clients, &status);
-    struct stamp needed = status.sessions || p->contract.server != SERVER_STATEFUL
-                              ? store_last_stamp(p->store)
-                              : p->lineage->written.last;
-    return !stamp_less(peer->stopped_with, needed) || MUTANT(stale_replica_readmitted);
+    const struct log_pos needed = status.sessions || p->contract.server != SERVER_STATEFUL
+                                      ? oplog_last(p->log)
+                                      : oplog_at(p->log, p->lineage->written.last);
+    return oplog_includes(p->log, peer->stopped_with, needed) || MUTANT(stale_replica_readmitted);
 }
 
 /* --- SD3 --- */
@@ -84,7 +86,7 @@ bool shutdown_defers(const struct primary *p, const struct view *next)
 static bool readmits(struct primary *p)
 {
     struct view next = p->group.view;
-    INVARIANT(p->part == PART_PRIMARY && !p->proposal.active);
+    INVARIANT(is_primary(p) && !p->proposal.active);
     for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
         if (next.count < GROUP_MAX && shutdown_is_complete(p, peer))
             view_add(&next, peer->node);
@@ -102,7 +104,7 @@ static bool readmits(struct primary *p)
 static uint32_t survivor(const struct primary *p)
 {
     for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
-        if (peer->member && poll_has_copy(p, peer->node) && !peer->disconnected &&
+        if (peer_counts(p, peer) && poll_has_copy(p, peer->node) && !peer->disconnected &&
             !shutdown_has_stopped(peer))
             return peer->node;
     return 0;
@@ -114,21 +116,22 @@ static bool awaits_successor(struct primary *p)
     uint32_t to = survivor(p);
     if (!to || p->votes->witness || MUTANT(stop_leaves_successor_alone))
         return false;
-    if (p->part == PART_PRIMARY && !p->group.yielded) { /* its hand-over has failed */
+    if (is_primary(p) && !p->group.yielded) { /* its hand-over has failed */
         p->group.yielded = true;
         p->agreement->pass(p, to);
     }
-    return p->group.view.primary == p->self || p->primary_resigned || !p->agreement->counts(p);
+    return p->group.view.primary == p->self || as_follower(p)->primary_resigned ||
+           !p->agreement->counts(p);
 }
 
 bool shutdown_lingers(struct primary *p)
 {
     INVARIANT(p->group.stopping);
-    if (p->broken || !p->group.whole || since_promises(p, p->stop_since) > delay_most(p))
+    if (p->broken || !p->group.whole || time_since_leases(p, p->stop_since) > delay_most(p))
         return false;
     if (p->votes)
         return awaits_successor(p);
     /* SD1: each tick begins a sync. */
-    return stamp_less(p->durable, store_last_stamp(p->store)) || p->proposal.active ||
-           (p->part == PART_PRIMARY && readmits(p));
+    return !oplog_includes(p->log, p->durable, oplog_last(p->log)) || p->proposal.active ||
+           (is_primary(p) && readmits(p));
 }

@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: MIT
  *
- * view_change.h: views that are proposed, leases, and following a primary. The laws are in
- * view_change.c, lease.c and follow.c.
+ * view_change.h: views, the primary's lease, and following a primary. Each section names the file
+ * that has its invariants.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_VIEW_CHANGE_H
 #define PACTFS_REPLICA_PRIMARY_VIEW_CHANGE_H
 
-#include "core/membership/view.h"
 #include "core/registry/registry.h"
+#include "core/replica/primary_backup/role.h"
 #include "core/wire/message.h"
 
-struct primary;
-
+/* It can outlive the role that made it, because the registry may still accept it. */
 struct proposal {
     bool active;  /* the outcome is not known */
     bool sending; /* the registry has been asked */
@@ -27,32 +26,61 @@ struct proposal {
     uint64_t confirmed_at;         /* L10: the later one that has shown the view to stand */
 };
 
-/* view_change.c */
+/* It outlives the term too: it ends when the successor's view is known. */
+struct hand_over {
+    uint32_t to; /* 0: any member */
+    uint64_t since;
+    rm_done *done;
+    void *ctx;
+};
+
+/* view_change.c. `revision` is the registry's, or 0 if another replica has sent the view. */
 void view_learn(struct primary *p, const struct view *view, uint64_t revision);
-/* L10: may the view be replaced although its members still grant the lease? */
-bool view_is_replaceable(const struct primary *p);
-/* L10: asks the registry in time whether it has. */
-void view_confirm(struct primary *p);
+
+/* proposal.c */
 void view_watch(struct primary *p);
 void view_unwatch(struct primary *p);
 /* Tries to make `view` the next one; again and again, until some later view stands (L2). */
 void view_propose(struct primary *p, const struct view *view);
 void view_tick(struct primary *p);
+/* Reads the view, unless the last attempt was only just now. */
+void view_ask_registry(struct primary *p);
 /* Has the registry answered this node just now? If not, it is asked. */
 bool view_registry_answers(struct primary *p);
+/* L10: may the view be replaced although its members still grant the lease? */
+bool view_is_replaceable(const struct primary *p);
+/* L10: asks the registry in time whether it has. */
+void view_confirm(struct primary *p);
+
+/* candidate.c */
 void candidate_begin(struct primary *p);
 void candidate_tick(struct primary *p);
 void candidate_flush(struct primary *p, uint32_t from, const struct message *message);
 void candidate_flushed(struct primary *p, uint32_t from, const struct message *message);
+bool candidate_takes_from(const struct primary *p, uint32_t node);
+/* Only for a candidate. */
+enum flush_answer *flush_answer_of(const struct primary *p, const struct peer *peer);
+bool has_flushed(const struct primary *p, const struct peer *peer);
+void candidate_forget_answers(struct primary *p);
+/* The end of the sender's log, in FLUSH and FLUSHED. */
+void flush_tell_position(const struct primary *p, struct message_flush *flush);
+struct log_pos flush_position(const struct message_flush *flush);
+
+/* hand_over.c */
+void hand_over_begin(struct primary *p, uint32_t to, rm_done *done, void *ctx); /* rm_hand_over */
 void hand_over_tick(struct primary *p);
-/* This replica has all that is committed. If it heard of more, that was in a past that has been
- * given up: by a person, or with the memory of all replicas. */
-void forget_given_up(struct primary *p);
+void hand_over_propose(struct primary *p, uint32_t to); /* as agreement.pass */
+/* Tells the primary of group.view, which this replica has proposed, to take over. */
+void hand_over_appoint(struct primary *p, uint64_t leased_until);
+void hand_over_came(struct primary *p, uint32_t from, const struct message *take_over);
+/* In any role: the replica stops, or cannot go on. */
 void resign(struct primary *p);
-/* The part that the view gives, once it is in group.view. */
-void become_primary(struct primary *p);
-void become_follower(struct primary *p, bool member);
-void view_members(struct primary *p); /* who is a member, to those who send and count */
+void resignation_came(struct primary *p, uint32_t from, const struct message *message);
+
+/* commit.c */
+void commit_advance(struct primary *p); /* does nothing unless it is the primary */
+/* As agreement.count. */
+void commit_count_all(const struct primary *p, struct log_pos *committed, struct log_pos *stable);
 
 /* lease.c */
 bool lease_held(const struct primary *p);

@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/replica/primary_backup/private.h"
+#include "core/replica/primary_backup/state.h"
 
 #define KEPT_BYTES (256u << 10)
 #define OLD        5u /* times `failover`: a view change is over by then */
@@ -83,7 +83,7 @@ static bool is_needed(const struct primary *p, const struct record *record)
                   stamp_less(p->group.committed, record->stamp);
     for (uint32_t i = 0; i < p->peer_count && !needed; i++) {
         const struct stream *stream = p->peers[i].stream;
-        needed = stream->unacked == record || stream->next == record;
+        needed = stream_unacked(stream) == record || stream_unsent(stream) == record;
     }
     return needed;
 }
@@ -100,7 +100,7 @@ void window_tick(struct primary *p)
 static void note_author(struct primary *p, struct record *record, const struct store_record *from)
 {
     struct author author;
-    if (!clients_author(p->clients, &author) || !follows_along(p, author.node))
+    if (!clients_author(p->clients, &author) || !is_guest(author.node))
         return;
     record->writer = author.node;
     if (from->payload_len == 0 || from->payload_len != author.value.len)
@@ -163,37 +163,52 @@ void window_add(struct primary *p, const struct store_record *from)
         drop_first(p);
 }
 
-bool window_find(const struct primary *p, struct stamp stamp, struct record **out)
+struct record *window_after(const struct window *window, struct stamp stamp)
 {
-    *out = NULL;
-    if (stamp_equal(stamp, store_last_stamp(p->store)))
-        return true;
-    for (uint32_t low = 0, high = p->window.count; low < high;) { /* W1: they are in order */
+    for (uint32_t low = 0, high = window->count; low < high;) { /* W1: they are in order */
         uint32_t middle = low + (high - low) / 2;
-        struct record *record = *place_of(&p->window, middle);
-        if (stamp_equal(record->before, stamp)) {
-            *out = record;
-            return true;
-        }
+        struct record *record = *place_of(window, middle);
+        if (stamp_equal(record->before, stamp))
+            return record;
         if (stamp_less(record->before, stamp))
             low = middle + 1;
         else
             high = middle;
     }
-    return false;
+    return NULL;
 }
 
-bool window_has(const struct primary *p, struct stamp stamp)
+struct record *window_record(const struct window *window, struct stamp stamp)
 {
-    struct record *behind;
-    return window_find(p, stamp, &behind);
+    for (uint32_t i = window->count; i-- > 0;)
+        if (stamp_equal((*place_of(window, i))->stamp, stamp))
+            return *place_of(window, i);
+    return NULL;
+}
+
+bool window_find(const struct primary *p, struct log_pos pos, struct record **out)
+{
+    *out = NULL;
+    if (!oplog_match(p->log, &pos))
+        return false;
+    if (oplog_equal(p->log, pos, oplog_last(p->log)))
+        return true;
+    *out = window_after(&p->window, log_pos_stamp(pos));
+    return *out != NULL;
+}
+
+void window_check(const struct window *window)
+{
+    for (const struct record *r = window->first; r; r = r->next)
+        INVARIANT(r->next ? stamp_equal(r->stamp, r->next->before) : r == window->last); /* W1 */
 }
 
 /* W3. What is sent again it may have no more. */
 static bool has_payload(struct primary *p, uint32_t node, const struct record *record)
 {
     const struct peer *peer = record->author.node == node ? peer_find(p, node) : NULL;
-    return peer && peer->keeps && stamp_less(peer->stream->whole, record->stamp);
+    return peer && progress_of(p, peer)->guest.keeps_data &&
+           !oplog_includes(p->log, peer->stream->whole, oplog_at(p->log, record->stamp));
 }
 
 uint32_t record_send(struct primary *p, uint32_t to, const struct record *record, uint64_t view)
@@ -209,6 +224,7 @@ uint32_t record_send(struct primary *p, uint32_t to, const struct record *record
     }
     m.number = view;
     m.record.before = record->before;
+    m.record.timeline = oplog_timeline(p->log, oplog_at(p->log, record->before));
     m.record.stamp = record->stamp;
     m.record.committed = p->group.committed;
     m.record.head = (struct bytes){record->head, record->head_len};

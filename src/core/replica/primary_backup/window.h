@@ -5,6 +5,7 @@
 #ifndef PACTFS_REPLICA_PRIMARY_WINDOW_H
 #define PACTFS_REPLICA_PRIMARY_WINDOW_H
 
+#include "core/replica/primary_backup/oplog.h"
 #include "core/store/replicate.h"
 
 #define WINDOW_BYTES  (32u << 20)  /* of the last records, in memory */
@@ -42,11 +43,13 @@ void window_add(struct primary *p, const struct store_record *record);
 void window_tick(struct primary *p);
 void window_clear(struct primary *p);
 void window_free(struct window *window); /* at the end: no stream is told */
-/* The record behind `stamp`: true, and NULL when there is none yet; false: the window does not
- * reach back to it, or there is no record with that stamp. Takes logarithmic time. */
-bool window_find(const struct primary *p, struct stamp stamp, struct record **out);
-/* Is the record with this stamp known to be in the log here? */
-bool window_has(const struct primary *p, struct stamp stamp);
+/* The record after `pos`: true, and NULL when there is none yet. False: the window does not reach
+ * back to it, or it is not in this log. Takes logarithmic time. */
+bool window_find(const struct primary *p, struct log_pos pos, struct record **out);
+/* For oplog.c and the simulator: the record after that timestamp / with it; or NULL. */
+struct record *window_after(const struct window *window, struct stamp stamp);
+struct record *window_record(const struct window *window, struct stamp stamp);
+void window_check(const struct window *window);
 /* Returns the bytes for which the receiver's flow control is charged. */
 uint32_t record_send(struct primary *p, uint32_t to, const struct record *record, uint64_t view);
 

@@ -114,6 +114,8 @@ void copy_snapshot(struct repair *r, uint32_t from, const struct message *m)
     copy->versions = m->snapshot.kept_from && !r->hoards && store_keeps_versions(r->store);
     copy->kept_from = copy->versions ? m->snapshot.kept_from : 0;
     copy->began = now_ns(r);
+    if (!r->hoards) /* a hoard's store also has records of its own */
+        discard_begin(&copy->discard, r->store, copy->at, m->snapshot.ancestry);
     tell(r->group, "state transfer: comparing this replica with a snapshot of node %u", from);
     pump(r);
 }
@@ -412,11 +414,21 @@ static void postpone_when_full(struct repair *r)
     copy->retry = true;
 }
 
+/* False: each tick does a further step. */
+static bool has_discarded(struct repair *r)
+{
+    struct discard *discard = &r->copy.discard;
+    const enum err err = discard->active ? discard_step(discard, r->store) : OK;
+    if (err == ERR_FAILED || err == ERR_IO)
+        r->group->ops->broke(r->group, err);
+    return !discard->active;
+}
+
 static void pump(struct repair *r)
 {
     struct copy *copy = &r->copy;
     bool busy = false;
-    if (!copy->active)
+    if (!copy->active || !has_discarded(r))
         return;
     postpone_when_full(r);
     compare_leaves(r);

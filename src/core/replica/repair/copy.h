@@ -6,6 +6,7 @@
 #define PACTFS_REPLICA_REPAIR_COPY_H
 
 #include "core/env/transfer.h"
+#include "core/replica/repair/discard.h"
 #include "core/store/delta.h"
 #include "core/wire/message.h"
 
@@ -65,6 +66,7 @@ struct copy {
     bool active;
     struct stamp at;
     uint32_t donor;
+    struct discard discard;       /* nothing is compared while it is active */
     struct object_key leaf_from;  /* where the next unasked leaf begins */
     struct object_key leaf_begin; /* where the next one to compare does */
     bool retry;                   /* something could not be changed */

@@ -21,6 +21,7 @@
 
 #include "core/base/rate_limit.h"
 #include "core/registry/records.h"
+#include "core/replica/ancestry.h"
 #include "core/replica/repair/private.h"
 
 #define LEAF_OBJECTS  32u         /* few, so that little is named that does not differ */
@@ -94,6 +95,10 @@ bool repair_offer(struct repair *r, uint32_t node)
         return false;
     donor->used = now_ns(r);
     struct message m = message_new(r->group, MESSAGE_SNAPSHOT);
+    struct ancestry ancestry;
+    uint8_t encoded[ANCESTRY_BYTES];
+    ancestry_of_store(r->store, &ancestry);
+    m.snapshot.ancestry = ancestry_encode(&ancestry, encoded);
     m.snapshot.at = donor->pin.at;
     m.snapshot.kept_from = store_kept_from(r->store);
     m.snapshot.left_out = store_snapshots_lack(r->store);

@@ -1,6 +1,7 @@
 core_sources += files(
   'compare.c',
   'copy.c',
+  'discard.c',
   'donor.c',
   'doubt.c',
   'mend.c',

@@ -239,9 +239,9 @@ static void begin(struct orderer *o)
     o->awaits = false;
     extent_take(&o->answered, o);
     l->group.committed = l->group.stable = o->answered.stamp;
-    l->group.reign++;
-    clients_inherit_leases(l->clients);
-    clients_reign(l->clients);
+    l->group.term++;
+    clients_learn_leases(l->clients, (struct lease_news){.kind = LEASES_POSSIBLE});
+    clients_begin_term(l->clients);
     tell(&l->group, "this replica now orders the changes of the reachable replicas");
     say_all(o);
 }
@@ -250,7 +250,7 @@ static void cease(struct orderer *o)
 {
     if (!o->reigns)
         return;
-    clients_dethrone(o->l->clients);
+    clients_end_term(o->l->clients);
     o->reigns = o->awaits = false;
     for (uint32_t i = 0; i < o->count; i++)
         o->companions[i].joined = false;

@@ -74,7 +74,7 @@ static void numbers_asked(struct hosting *h, uint32_t from, const struct message
     if (!serves(h))
         return;
     struct message answer = message_new(h->in.group, MESSAGE_NUMBERED);
-    answer.numbered.term = h->in.group->reign_from;
+    answer.numbered.term = h->in.group->term_from;
     answer.numbered.numbers.from = numbering_give(replica_numbering(h->in.replica), NUMBERS);
     answer.numbered.numbers.to = answer.numbered.numbers.from + NUMBERS;
     send_message(h->in.group, from, &answer);
@@ -110,7 +110,7 @@ static struct numbers take_number(struct hosting *h)
     if (leads(h))
         return (struct numbers){.from = h->in.replay ? h->in.replay->number(h->in.env, &h->now)
                                                      : replica_new_ino(h->in.replica),
-                                .reign = h->in.group->reign_from};
+                                .reign = h->in.group->term_from};
     look_at_giver(h);
     struct numbers taken = {.from = has_numbers(h) ? h->now.from++ : 0, .reign = h->now.reign};
     if (!has_numbers(h)) {
@@ -124,7 +124,7 @@ static struct numbers take_number(struct hosting *h)
 
 static bool may_commit(const struct hosting *h, const struct transaction *t)
 {
-    return !t->numbers || t->numbers == h->in.group->reign_from || MUTANT(numbers_of_old_reign);
+    return !t->numbers || t->numbers == h->in.group->term_from || MUTANT(numbers_of_old_reign);
 }
 
 /* --- beginning: HO1 --- */

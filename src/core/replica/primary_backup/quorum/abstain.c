@@ -14,6 +14,7 @@
  *   VA3  So it does after its start, until its home has been compared with the registry. That time
  *        begins anew with each replica that it meets, whose node may complete the registry.
  */
+#include "core/replica/primary_backup/private.h"
 #include "core/replica/primary_backup/quorum/voting.h"
 
 #define PAUSE_NS UINT64_C(2000000000) /* a starting node waits so long for its original */
@@ -30,8 +31,8 @@ void abstain_fenced(struct primary *p)
     p->durability.fenced = true;
     p->votes->abstention.since = now_ns(p);
     p->votes->abstention.owed = STAMP_ZERO;
-    if (p->part == PART_CANDIDATE)
-        p->part = PART_BACKUP;
+    if (is_candidate(p))
+        role_enter(p, ROLE_BACKUP);
 }
 
 /* Messages may be read before the first tick after the pause. */
@@ -43,7 +44,7 @@ static bool has_paused(const struct primary *p)
 
 bool abstains(struct primary *p)
 {
-    if (p->durability.fenced && p->part != PART_PRIMARY)
+    if (p->durability.fenced && !is_primary(p))
         durability_tell_waiting(p);
     const struct abstention *abstention = &p->votes->abstention;
     return (p->durability.fenced && !MUTANT(fenced_serves_alone)) || has_paused(p) ||
@@ -67,13 +68,16 @@ void abstain_hear(struct primary *p, uint32_t from)
 void abstain_heartbeat(struct primary *p, const struct message *heartbeat)
 {
     struct abstention *abstention = &p->votes->abstention;
-    INVARIANT(p->part != PART_PRIMARY);
+    INVARIANT(!is_primary(p));
     if (!p->durability.fenced)
         return;
-    if (stamp_equal(abstention->owed, STAMP_ZERO))
+    if (log_pos_is_start(oplog_at(p->log, abstention->owed)))
         abstention->owed = heartbeat->heartbeat.last;
-    struct stamp held = p->votes->witness ? p->votes->seen.last : store_last_stamp(p->store);
-    if (p->agreement->counts(p) && !stamp_less(held, abstention->owed)) /* VA1 */
+    if (!p->agreement->counts(p)) /* else both records are in the primary's log */
+        return;
+    const struct stamp held = p->votes->witness ? p->votes->seen.last : store_last_stamp(p->store);
+    if (oplog_includes(p->log, oplog_at(p->log, held),
+                       oplog_at(p->log, abstention->owed))) /* VA1 */
         durability_recovered(p);
 }
 
@@ -98,8 +102,7 @@ void abstain_tick(struct primary *p)
     if (has_paused(p)) /* VA2 */
         abstention->checks_until = now + CHECK_NS;
     abstention->ticked = now;
-    if (p->durability.fenced && p->part == PART_PRIMARY &&
-        votes_confirmed(p, abstention->since)) /* VA1 */
+    if (p->durability.fenced && is_primary(p) && votes_confirmed(p, abstention->since)) /* VA1 */
         durability_recovered(p);
     if (now >= abstention->checks_until || abstention->reading || now < abstention->next_read)
         return;

@@ -18,9 +18,8 @@
  *
  * tests/model tries VE1 to VE3 in every order of events.
  */
-#include <string.h>
-
 #include "core/replica/clients/planned_move.h"
+#include "core/replica/primary_backup/private.h"
 #include "core/replica/primary_backup/quorum/voting.h"
 
 #define GIVE_BYTES (256u << 10) /* of records, for one vote request */
@@ -38,15 +37,10 @@ static void give_up(struct primary *p)
 {
     uint64_t again = votes_patience(p) - p->timing.heartbeat;
     MARK(election_given_up);
-    p->part = p->group.whole ? PART_BACKUP : PART_JOINING;
-    p->heard = now_ns(p) > again ? now_ns(p) - again
-                                 : 0; /* who comes first next time depends on the rank (follow.c) */
-}
-
-static void forget_votes(struct primary *p)
-{
-    for (uint32_t i = 0; i < p->peer_count; i++)
-        p->peers[i].flushed = false;
+    role_enter(p, p->group.whole ? ROLE_BACKUP : ROLE_JOINING);
+    as_follower(p)->heard = now_ns(p) > again
+                                ? now_ns(p) - again
+                                : 0; /* who comes first next time depends on the rank (follow.c) */
 }
 
 static void ask(struct primary *p)
@@ -55,33 +49,33 @@ static void ask(struct primary *p)
     struct message m = message_new(&p->group, MESSAGE_FLUSH);
     m.number = v->stands_for;
     m.flush.newest_view = v->poll.view;
-    m.flush.last = store_last_stamp(p->store);
+    flush_tell_position(p, &m.flush);
     m.flush.pre_vote = !v->promised;
     for (uint32_t i = 0; i < p->peer_count; i++)
-        if (p->peers[i].member && !p->peers[i].flushed)
+        if (peer_counts(p, &p->peers[i]) && !has_flushed(p, &p->peers[i]))
             send_message(&p->group, p->peers[i].node, &m);
-    p->next_heartbeat = now_ns(p) + p->timing.heartbeat / 2;
+    as_candidate(p)->next_request = now_ns(p) + p->timing.heartbeat / 2;
 }
 
-static struct stamp has_voted(const struct primary *p, const struct seat *seat)
+static uint64_t has_voted(const struct primary *p, const struct seat *seat)
 {
-    const struct stamp yes = {1, 0};
     if (seat->node == p->self)
-        return seat->life == p->votes->life ? yes : STAMP_ZERO;
+        return seat->life == p->votes->life;
     const struct peer *peer = seat_peer(p, seat);
-    return peer && peer->flushed && peer->life == seat->life ? yes : STAMP_ZERO;
+    return peer && has_flushed(p, peer) && peer->incarnation == seat->life;
 }
 
 static void elected(struct primary *p)
 {
     struct votes *v = p->votes;
     char text[256];
-    v->replaced =
-        p->primary_resigned || p->group.view.primary == p->self ? 0 : p->group.view.primary;
+    v->replaced = as_follower(p)->primary_resigned || p->group.view.primary == p->self
+                      ? 0
+                      : p->group.view.primary;
     p->group.view = poll_view(p, v->stands_for, p->self);
     p->status.view_changes++;
     p->quiet = v->measures = false;
-    p->answer_us = v->rounds = 0;
+    p->votes->answer_us = v->rounds = 0;
     replica_succeed(p->replica);
     if (poll_begin_view(p) != OK) { /* VE3 */
         give_up(p);
@@ -89,7 +83,7 @@ static void elected(struct primary *p)
         return;
     }
     tell(&p->group, "%s, by votes", view_print(&p->group.view, text, sizeof text));
-    inherit_reign(p);
+    inherit_begin_term(p);
     become_primary(p);
     if (!v->replaced) /* no primary was taken for dead */
         planned_move_await_files(p->clients);
@@ -101,10 +95,10 @@ static void go_on(struct primary *p)
     struct votes *v = p->votes;
     if (!poll_has_us(p)) { /* as the records say that it was sent */
         give_up(p);
-        p->part = PART_JOINING;
+        role_enter(p, ROLE_JOINING);
         return;
     }
-    if (v->syncing || stamp_equal(poll_reach(p, has_voted, seats_elect), STAMP_ZERO))
+    if (v->syncing || !poll_reach(p, has_voted, seats_elect))
         return;
     if (v->promised) {
         elected(p);
@@ -131,9 +125,7 @@ void election_stand(struct primary *p)
     MARK(election);
     v->stands_for = outbid_next(p, last > p->group.view.number ? last : p->group.view.number);
     v->promised = false;
-    p->part = PART_CANDIDATE;
-    p->candidate_since = now_ns(p);
-    forget_votes(p);
+    role_enter(p, ROLE_CANDIDATE);
     ask(p);
     go_on(p); /* it may be alone */
 }
@@ -142,19 +134,18 @@ void election_tick(struct primary *p)
 {
     uint64_t now = now_ns(p);
     if (!p->group.whole || p->broken || p->group.stopping ||
-        silence_since(p, p->candidate_since) >
+        silence_since(p, as_candidate(p)->since) >
             p->timing.suspect + votes_backoff(p) + detector_margin(p))
         give_up(p);
-    else if (now >= p->next_heartbeat)
+    else if (now >= as_candidate(p)->next_request)
         ask(p);
-    if (p->part == PART_CANDIDATE && !p->votes->promised)
+    if (is_candidate(p) && !p->votes->promised)
         go_on(p); /* it may have waited for the end of a lease */
 }
 
 bool election_takes(const struct primary *p, uint32_t from, const struct message *m)
 {
-    return p->part == PART_CANDIDATE && m->number == p->votes->stands_for &&
-           view_has(&p->group.view, from);
+    return is_candidate(p) && m->number == p->votes->stands_for && view_has(&p->group.view, from);
 }
 
 void election_answered(struct primary *p, uint32_t from, const struct message *m)
@@ -163,14 +154,14 @@ void election_answered(struct primary *p, uint32_t from, const struct message *m
     struct peer *peer = peer_find(p, from);
     if (m->flush.newest_view > v->heard_of && m->err)
         v->heard_of = m->flush.newest_view;
-    if (!peer || p->part != PART_CANDIDATE || m->number != v->stands_for ||
+    if (!peer || !is_candidate(p) || m->number != v->stands_for ||
         m->flush.pre_vote == v->promised || m->err)
         return;
-    peer->life = m->flush.life;
+    peer->incarnation = m->flush.incarnation;
     if (tip_compare((struct tip){m->flush.newest_view, m->flush.last}, tip_here(p)) > 0 &&
         !MUTANT(elected_with_less))
         return; /* VE2: it is asked again when its records have come */
-    peer->flushed = true;
+    *flush_answer_of(p, peer) = FLUSH_COMPLETE;
     inherit_vote_came(p, m);
     go_on(p);
 }
@@ -179,14 +170,15 @@ void election_answered(struct primary *p, uint32_t from, const struct message *m
 
 /* VE4: the next records behind `last`. False: they are not at hand, are others, or are more
  * than one batch. */
-static bool send_behind(struct primary *p, uint32_t to, struct stamp last, uint64_t view)
+static bool send_behind(struct primary *p, uint32_t to, struct log_pos last, uint64_t view)
 {
     struct votes *v = p->votes;
     struct record *record;
     uint64_t now = now_ns(p), bytes = 0;
     if (!window_find(p, last, &record))
         return false;
-    if (v->given.to == to && v->given.view == view && stamp_less(last, v->given.last) &&
+    if (v->given.to == to && v->given.view == view &&
+        !oplog_includes(p->log, last, v->given.last) &&
         now - v->given.at < p->timing.suspect / 2 + detector_margin(p))
         return true;
     v->given.to = to;
@@ -195,7 +187,7 @@ static bool send_behind(struct primary *p, uint32_t to, struct stamp last, uint6
     for (; record && bytes < GIVE_BYTES; record = record->next) {
         record_send(p, to, record, view);
         bytes += sizeof *record + record->head_len + record->payload_len;
-        v->given.last = record->stamp;
+        v->given.last = oplog_at(p->log, record->stamp);
     }
     return record == NULL;
 }
@@ -213,12 +205,13 @@ static void answer(struct primary *p, uint32_t to, const struct message *asked)
     m.flush.pre_vote = asked->flush.pre_vote;
     m.flush.newest_view = here.view;
     m.flush.last = here.last;
-    m.flush.life = p->votes->life;
+    m.flush.incarnation = p->votes->life;
     inherit_tell(p, &m);
     /* Whoever has more than can be given stands itself. */
     if (tip_compare(here, (struct tip){asked->flush.newest_view, asked->flush.last}) > 0 &&
-        may_stand(p) && !send_behind(p, to, asked->flush.last, asked->number)) {
-        p->primary_resigned = true;
+        may_stand(p) && !send_behind(p, to, flush_position(&asked->flush), asked->number) &&
+        !is_primary(p)) {
+        as_follower(p)->primary_resigned = true;
         p->stands_back_until = 0;
     }
     send_message(&p->group, to, &m);
@@ -238,10 +231,10 @@ static bool has_primary(struct primary *p, uint32_t from)
 {
     const struct peer *primary = peer_find(p, p->group.view.primary);
     uint64_t now = now_ns(p), most = (p->timing.suspect + detector_margin_for(p, primary)) / 2;
-    if (p->part == PART_PRIMARY)
+    if (is_primary(p))
         return !p->group.yielded && now > most && votes_confirmed(p, now - most);
-    return p->part != PART_CANDIDATE && !p->primary_resigned && from != p->group.view.primary &&
-           now - p->heard < most;
+    return !is_candidate(p) && !as_follower(p)->primary_resigned && from != p->group.view.primary &&
+           now - as_follower(p)->heard < most;
 }
 
 /* Of two candidates for one view, the one with more, then the one with the smaller number. */
@@ -260,7 +253,7 @@ void election_asked(struct primary *p, uint32_t from, const struct message *m)
     if (p->broken || v->syncing || has_primary(p, from) ||
         (!m->flush.pre_vote && votes_held(p, from)) || abstains(p))
         return;
-    if (p->part == PART_CANDIDATE && !v->promised && !goes_first(p, from, m))
+    if (is_candidate(p) && !v->promised && !goes_first(p, from, m))
         return;
     if (m->flush.pre_vote && m->number > v->promise.view) {
         answer(p, from, m);
@@ -271,10 +264,10 @@ void election_asked(struct primary *p, uint32_t from, const struct message *m)
         return;
     }
     v->inherit.voted_in = m->number;
-    if (p->part == PART_PRIMARY)
+    if (is_primary(p))
         become_follower(p, true);
-    p->part = poll_has_us(p) && may_stand(p) ? PART_BACKUP : PART_JOINING;
-    p->heard = now_ns(p);
+    role_enter(p, poll_has_us(p) && may_stand(p) ? ROLE_BACKUP : ROLE_JOINING);
+    as_follower(p)->heard = now_ns(p);
     v->asked_by = *m; /* without what it points to */
     election_promise(p, from);
 }
@@ -293,9 +286,9 @@ static void promised(struct store_sync *sync, enum err err)
     }
     if (to && v->promise.voted == to && v->promise.view == v->asked_by.number) {
         answer(p, to, &v->asked_by);
-    } else if (!to && p->part == PART_CANDIDATE && v->promise.view == v->stands_for) {
+    } else if (!to && is_candidate(p) && v->promise.view == v->stands_for) {
         v->promised = true;
-        forget_votes(p);
+        candidate_forget_answers(p);
         ask(p);
         go_on(p);
     }

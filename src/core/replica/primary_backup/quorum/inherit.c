@@ -10,6 +10,7 @@
  *   hold set   replicas without one of which nobody is elected: V - E + 1 votes (votes.h)
  *   term       the longest lease: two fifths of `failover`
  *   horizon    of a replica: on its clock, the end of every lease that rests on its word
+ *              (clients/lease_horizon.h)
  *
  * Invariants
  *   VI1  A lease ends within one term of the sending of a heartbeat that a hold set has answered.
@@ -38,6 +39,7 @@
  * (2007), section 5.2.
  */
 #include "core/contract/sessions.h"
+#include "core/replica/primary_backup/private.h"
 #include "core/replica/primary_backup/quorum/voting.h"
 
 /* `server` cannot change while the volume lives; `access` can. */
@@ -51,22 +53,14 @@ static uint64_t term(const struct primary *p)
     return grants_leases(p) ? contract_session_timing(&p->contract).lease : 0;
 }
 
-static uint64_t with_drift(uint64_t ns)
+static uint64_t left_of(const struct primary *p, uint64_t until)
 {
-    return ns + ns / 4;
+    return until > now_ns(p) ? until - now_ns(p) : 0;
 }
 
-static uint64_t horizon(const struct primary *p)
+static void learn(struct primary *p, enum lease_news_kind kind, uint64_t left_ns)
 {
-    uint64_t granted = clients_granted_until(p->clients), known = p->votes->inherit.horizon;
-    return granted > known ? granted : known;
-}
-
-static void extend(struct primary *p, uint64_t left_ns)
-{
-    uint64_t most = with_drift(term(p)), end = now_ns(p) + (left_ns < most ? left_ns : most);
-    if (p->votes->inherit.horizon < end)
-        p->votes->inherit.horizon = end;
+    clients_learn_leases(p->clients, (struct lease_news){kind, left_ns});
 }
 
 /* --- the primary --- */
@@ -75,24 +69,24 @@ static void extend(struct primary *p, uint64_t left_ns)
 uint64_t inherit_may_grant(const struct primary *p, uint64_t held)
 {
     uint64_t now = now_ns(p), age = held < now ? now - held : 0;
-    INVARIANT(p->part == PART_PRIMARY);
+    INVARIANT(is_primary(p));
     if (MUTANT(lease_without_quorum))
         return term(p);
     return held > p->votes->passed_at && age < term(p) ? term(p) - age : 0;
 }
 
 /* VI4 */
-void inherit_reign(struct primary *p)
+void inherit_begin_term(struct primary *p)
 {
-    uint64_t until = horizon(p);
-    INVARIANT(until <= now_ns(p) + with_drift(term(p)) || MUTANT(promise_outlasts_lease));
-    clients_inherit_leases_until(p->clients, MUTANT(elected_inherits_nothing) ? 0 : until);
+    learn(p, LEASES_OF_VOTER, left_of(p, clients_horizon(p->clients)->granted)); /* its own vote */
+    if (MUTANT(elected_inherits_nothing))
+        learn(p, LEASES_NONE, 0);
     inherit_joint_begins(p);
 }
 
 void inherit_joint_begins(struct primary *p)
 {
-    p->votes->inherit.joint_until = horizon(p);
+    p->votes->inherit.joint_until = horizon_end(clients_horizon(p->clients));
 }
 
 /* VI5 */
@@ -107,8 +101,6 @@ bool inherit_joint_lasts(const struct primary *p)
 void inherit_begin(struct primary *p)
 {
     p->votes->inherit.voted_in = p->votes->promise.view; /* only its last vote is on the disk */
-    if (!MUTANT(start_forgets_leases))
-        extend(p, UINT64_MAX); /* VI2 */
 }
 
 bool inherit_may_answer(const struct primary *p, const struct message *m)
@@ -123,19 +115,18 @@ void inherit_answers(struct primary *p, const struct message *m)
     if (inherit->view != m->heartbeat.view.number || inherit->serial < m->heartbeat.sent_ns)
         inherit->serial = m->heartbeat.sent_ns;
     inherit->view = m->heartbeat.view.number;
-    extend(p, UINT64_MAX); /* VI2 */
+    learn(p, LEASES_POSSIBLE, 0); /* VI2 */
 }
 
 void inherit_tell(const struct primary *p, struct message *m)
 {
-    uint64_t now = now_ns(p), until = horizon(p);
+    const uint64_t left = left_of(p, horizon_end(clients_horizon(p->clients)));
     INVARIANT(m->kind == MESSAGE_FLUSHED || m->kind == MESSAGE_RESIGN);
-    uint64_t left = until > now ? until - now : 0;
     if (m->kind == MESSAGE_FLUSHED) {
         m->flush.leases_ns = left;
     } else {
         m->resign.leases_ns = left;
-        m->resign.sent_ns = grants_leases(p) ? now : 0;
+        m->resign.sent_ns = grants_leases(p) ? now_ns(p) : 0;
     }
 }
 
@@ -144,17 +135,16 @@ void inherit_resigned(struct primary *p, const struct message *m)
 {
     struct inherit *inherit = &p->votes->inherit;
     /* A candidate's horizon may be that of a voter, and of a later view. */
-    if (!m->resign.sent_ns || m->number != inherit->view || p->part == PART_CANDIDATE ||
+    if (!m->resign.sent_ns || m->number != inherit->view || is_candidate(p) ||
         (m->resign.sent_ns < inherit->serial && !MUTANT(old_resignation_counts)))
         return;
-    inherit->horizon = 0;
-    extend(p, m->resign.leases_ns);
+    learn(p, LEASES_OF_PREDECESSOR, m->resign.leases_ns);
 }
 
 /* VI4 */
 void inherit_vote_came(struct primary *p, const struct message *vote)
 {
-    INVARIANT(p->part == PART_CANDIDATE);
+    INVARIANT(is_candidate(p));
     if (!MUTANT(vote_without_horizon))
-        extend(p, vote->flush.leases_ns);
+        learn(p, LEASES_OF_VOTER, vote->flush.leases_ns);
 }

@@ -3,6 +3,7 @@
  * lead.c: the primary of copies that vote: what it may answer, how it finds that another would do
  * better, and what it tells the registry. The law is in voting.c.
  */
+#include "core/replica/primary_backup/private.h"
 #include "core/replica/primary_backup/quorum/voting.h"
 
 #define QUIET_AFTER 20u    /* times timing.failover */
@@ -15,28 +16,28 @@
 
 bool lead_serves(const struct primary *p)
 {
-    return p->part == PART_PRIMARY && p->settled && !p->group.yielded && !p->broken;
+    return is_settled(p) && !p->group.yielded && !p->broken;
 }
 
-static struct stamp last_agreed(const struct primary *p, const struct seat *seat)
+static uint64_t last_agreed(const struct primary *p, const struct seat *seat)
 {
     const struct peer *peer = seat_peer(p, seat);
     if (seat->node == p->self)
-        return STAMP_MAX;
-    return peer && peer->life == seat->life ? (struct stamp){peer->lease, 0} : STAMP_ZERO;
+        return UINT64_MAX;
+    return peer && peer->incarnation == seat->life ? progress_of(p, peer)->lease : 0;
 }
 
 /* VN2 */
 bool votes_confirmed(const struct primary *p, uint64_t since)
 {
-    uint64_t agreed = poll_reach(p, last_agreed, seats_read).time;
+    uint64_t agreed = poll_reach(p, last_agreed, seats_read);
     return agreed >= since || MUTANT(reads_unconfirmed) || (MUTANT(confirmed_long_ago) && agreed);
 }
 
 /* Until then others are held back from being elected. */
 static bool has_lease(const struct primary *p)
 {
-    uint64_t held = poll_reach(p, last_agreed, seats_hold).time;
+    uint64_t held = poll_reach(p, last_agreed, seats_hold);
     return (held > p->votes->passed_at && now_ns(p) < held + p->timing.lease * 4 / 5) ||
            MUTANT(reads_unconfirmed);
 }
@@ -44,7 +45,7 @@ static bool has_lease(const struct primary *p)
 /* Another may be elected meanwhile, and waits that long before it changes anything. */
 uint64_t lead_serves_for(const struct primary *p)
 {
-    return inherit_may_grant(p, poll_reach(p, last_agreed, seats_hold).time);
+    return inherit_may_grant(p, poll_reach(p, last_agreed, seats_hold));
 }
 
 /* Nobody has asked for anything for a while: nobody would notice at once that it is gone. */
@@ -78,7 +79,7 @@ void lead_heartbeat(struct primary *p)
     v->asked = now;
     lease_heartbeat(p);
     if (p->quiet)
-        p->next_heartbeat = now + p->timing.failover / 2;
+        as_primary(p)->next_heartbeat = now + p->timing.failover / 2;
 }
 
 void lead_pass(struct primary *p, uint32_t to)
@@ -104,7 +105,7 @@ static void was_hasty(struct primary *p)
 static void lives(struct primary *p)
 {
     p->votes->replaced = 0;
-    if (now_ns(p) - p->reign_began > p->timing.failover)
+    if (!is_primary(p) || now_ns(p) - as_primary(p)->began > p->timing.failover)
         return; /* it may have been, and started anew */
     MARK(primary_replaced_alive);
     was_hasty(p);
@@ -127,13 +128,13 @@ void lead_heard(struct primary *p, uint32_t from, const struct message *m)
         lives(p);
     if (v->deaf_at)
         answered_late(p);
-    if (p->part != PART_PRIMARY || !v->measures || !votes_confirmed(p, v->measured_from))
+    if (!is_primary(p) || !v->measures || !votes_confirmed(p, v->measured_from))
         return;
     uint64_t took = (now_ns(p) - v->measured_from) / 1000;
     v->measures = false;
     v->rounds++;
-    p->answer_us =
-        (uint32_t)((p->answer_us * UINT64_C(7) + (took < SLOW_MOST ? took : SLOW_MOST)) / 8);
+    p->votes->answer_us =
+        (uint32_t)((p->votes->answer_us * UINT64_C(7) + (took < SLOW_MOST ? took : SLOW_MOST)) / 8);
 }
 
 /* Who may be faster: it is not known how fast it was as primary, or it was twice as fast. */
@@ -142,10 +143,10 @@ static uint32_t faster(const struct primary *p, uint64_t now)
     for (uint32_t i = 0; i < p->peer_count; i++) {
         const struct peer *peer = &p->peers[i];
         bool known = peer->answer_at && now - peer->answer_at < KNOWN_FOR * p->timing.failover;
-        if (peer->member && !peer->witness && !peer->joining && !peer->resigned && !peer->full &&
-            now - peer->heard < p->timing.suspect &&
-            !stamp_less(peer->durable, p->group.committed) &&
-            (!known || peer->answer_us < p->answer_us / 2))
+        if (peer_counts(p, peer) && !peer->witness && !peer_joins(p, peer) &&
+            !peer_is_expelled(p, peer) && !peer->full && now - peer->heard < p->timing.suspect &&
+            oplog_includes(p->log, progress_of(p, peer)->durable, oplog_committed(p->log)) &&
+            (!known || peer->answer_us < p->votes->answer_us / 2))
             return peer->node;
     }
     return 0;
@@ -159,8 +160,8 @@ static bool gives_way(struct primary *p)
     /* A node that moves data is not deaf. The answers may wait behind that data, in the network. */
     if (detector_links_loaded(p, 2 * patience))
         patience += 2 * p->timing.failover;
-    if (p->group.view.count > 1 && now - p->reign_began > patience && judged_to(p) > patience &&
-        !votes_confirmed(p, judged_to(p) - patience)) {
+    if (p->group.view.count > 1 && now - as_primary(p)->began > patience &&
+        judged_to(p) > patience && !votes_confirmed(p, judged_to(p) - patience)) {
         MARK(primary_deaf);
         v->deaf_at = now;
         resign(p);
@@ -170,12 +171,12 @@ static bool gives_way(struct primary *p)
         v->rounds = 0;
     if (detector_links_loaded(p, p->timing.failover)) /* the queue would move with the primary */
         v->rounds = 0;
-    uint32_t to = v->rounds >= SLOW_ROUNDS && p->answer_us > SLOW_US ? faster(p, now) : 0;
+    uint32_t to = v->rounds >= SLOW_ROUNDS && p->votes->answer_us > SLOW_US ? faster(p, now) : 0;
     if (!to || p->group.yields)
         return false;
     MARK(primary_slow);
     tell(&p->group, "the others take %u ms to answer: handing over the primary role to node %u",
-         p->answer_us / 1000, to);
+         p->votes->answer_us / 1000, to);
     lead_pass(p, to);
     resign(p);
     p->stands_back_until = now + QUIET_AFTER * p->timing.failover;
@@ -195,32 +196,32 @@ bool lead_confirms(struct primary *p, uint64_t since)
 bool lead_has_room(const struct primary *p)
 {
     return p->window.bytes < WINDOW_BYTES / 2 ||
-           !stamp_less(p->group.committed, p->window.first->stamp);
+           oplog_includes(p->log, oplog_committed(p->log),
+                          oplog_at(p->log, p->window.first->stamp));
 }
 
 /* The more room, the greater. */
-static struct stamp room(const struct primary *p, const struct seat *seat)
+static uint64_t room(const struct primary *p, const struct seat *seat)
 {
     const struct peer *peer = seat_peer(p, seat);
     uint32_t state = seat->node == p->self || !peer ? SPACE_THERE : peer->space.state;
-    return (struct stamp){1 + SPACE_NONE - (state > SPACE_NONE ? SPACE_NONE : state), 0};
+    return 1 + SPACE_NONE - (state > SPACE_NONE ? SPACE_NONE : state);
 }
 
 enum store_space lead_space(const struct primary *p)
 {
-    return (enum store_space)(1 + SPACE_NONE - poll_reach(p, room, seats_write).time);
+    return (enum store_space)(1 + SPACE_NONE - poll_reach(p, room, seats_write));
 }
 
-static struct stamp spares_room(const struct primary *p, const struct seat *seat)
+static uint64_t spares_room(const struct primary *p, const struct seat *seat)
 {
     const struct peer *peer = seat_peer(p, seat);
-    return peer && room_to_spare(p, peer) ? STAMP_MAX : STAMP_ZERO;
+    return peer && room_to_spare(p, peer);
 }
 
 bool lead_others_suffice(const struct primary *p)
 {
-    return room_others_suffice(p) &&
-           stamp_less(STAMP_ZERO, poll_reach(p, spares_room, seats_write));
+    return room_others_suffice(p) && poll_reach(p, spares_room, seats_write);
 }
 
 /* --- the registry is told, for those who look for the volume --- */
@@ -241,7 +242,7 @@ static void published(struct registry_change *change)
 static void publish(struct primary *p)
 {
     struct votes *v = p->votes;
-    bool agreed = p->settled && !stamp_less(p->group.committed, v->poll.at);
+    bool agreed = is_settled(p) && poll_is_committed(p);
     if (v->publishing || !agreed || view_equal(&v->published, &p->group.view) || !p->revision ||
         now_ns(p) < v->publish_next)
         return;
@@ -262,12 +263,14 @@ void lead_tick(struct primary *p)
     }
     if (gives_way(p))
         return;
-    if (p->settled)
+    if (is_settled(p))
         p->votes->ballots = 0;
     room_judge(p);
-    if (now_ns(p) >= p->next_heartbeat || (p->quiet && !is_quiet(p, now_ns(p))))
+    if (now_ns(p) >= as_primary(p)->next_heartbeat || (p->quiet && !is_quiet(p, now_ns(p))))
         lead_heartbeat(p);
     poll_tick(p);
+    if (!is_primary(p)) /* it has no vote any more */
+        return;
     for (uint32_t i = 0; i < p->peer_count; i++)
         join_tick(p, &p->peers[i]);
     publish(p);

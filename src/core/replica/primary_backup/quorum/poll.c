@@ -13,8 +13,7 @@
  * Sources: Ongaro and Ousterhout (2014), section 6; Liskov and Cowling, "Viewstamped Replication
  * Revisited" (2012), section 4.3, for what a replica without its memory may not say.
  */
-#include <string.h>
-
+#include "core/replica/primary_backup/private.h"
 #include "core/replica/primary_backup/quorum/voting.h"
 
 #define POLL_FORMAT 1u
@@ -88,7 +87,7 @@ void poll_load(struct primary *p)
     struct object_version version;
     struct poll poll;
     if (store_get(p->store, poll_key, STAMP_MAX, &version) != OK || !version.present ||
-        stamp_equal(version.stamp, v->poll.at))
+        oplog_equal(p->log, oplog_at(p->log, version.stamp), oplog_at(p->log, v->poll.at)))
         return;
     if (poll_decode(version.value, &poll) != OK) {
         broke(p, ERR_CORRUPT);
@@ -142,10 +141,15 @@ bool poll_has_us(const struct primary *p)
     return our_seat(p) != NULL;
 }
 
+bool poll_is_committed(const struct primary *p)
+{
+    return oplog_includes(p->log, oplog_committed(p->log), oplog_at(p->log, p->votes->poll.at));
+}
+
 bool poll_agreed(const struct primary *p)
 {
     const struct votes *v = p->votes;
-    bool committed = v->witness || !stamp_less(p->group.committed, v->poll.at);
+    bool committed = v->witness || poll_is_committed(p);
     return committed && !v->poll.before.count && poll_has_us(p);
 }
 
@@ -172,7 +176,7 @@ bool poll_makes_witness(const struct primary *p, uint32_t node)
         }
     for (uint32_t i = 0; i < p->peer_count; i++) {
         const struct peer *peer = &p->peers[i];
-        if (peer->joining && peer->node != node && !seats_find(seats, peer->node)) {
+        if (peer_joins(p, peer) && peer->node != node && !seats_find(seats, peer->node)) {
             copies += !peer->witness;
             witnesses += peer->witness;
         }
@@ -203,35 +207,71 @@ struct view poll_view(const struct primary *p, uint64_t number, uint32_t primary
     return view;
 }
 
-static struct stamp reach(const struct primary *p, const struct seats *seats, poll_held *held,
-                          poll_need *need)
+static bool is_joint(const struct primary *p)
 {
-    struct stamp has[GROUP_MAX];
-    for (uint32_t i = 0; i < seats->count; i++)
-        has[i] = held(p, &seats->of[i]);
-    return seats_reach(seats, has, need(seats));
+    return p->votes->poll.before.count && !MUTANT(new_voters_alone); /* VP2 */
 }
 
-struct stamp poll_reach(const struct primary *p, poll_held *held, poll_need *need)
+static uint64_t reach(const struct primary *p, const struct seats *seats, poll_value *value,
+                      poll_need *need)
+{
+    uint64_t values[GROUP_MAX];
+    for (uint32_t i = 0; i < seats->count; i++)
+        values[i] = value(p, &seats->of[i]);
+    return seats_reach(seats, values, need(seats));
+}
+
+uint64_t poll_reach(const struct primary *p, poll_value *value, poll_need *need)
 {
     const struct poll *poll = &p->votes->poll;
-    struct stamp now = reach(p, &poll->seats, held, need);
-    bool two = poll->before.count && !MUTANT(new_voters_alone);
-    struct stamp before = two ? reach(p, &poll->before, held, need) : now;
-    return stamp_less(before, now) ? before : now; /* VP2 */
+    const uint64_t now = reach(p, &poll->seats, value, need);
+    const uint64_t before = is_joint(p) ? reach(p, &poll->before, value, need) : now;
+    return before < now ? before : now;
 }
 
-struct stamp poll_copies(const struct primary *p, poll_held *held, uint32_t least)
+/* The last record that seats with `need` votes hold. A seat's rank is the number of seats whose
+ * position its own includes. */
+static struct log_pos position(const struct primary *p, const struct seats *seats,
+                               const struct log_pos has[GROUP_MAX], uint32_t need)
+{
+    uint64_t ranks[GROUP_MAX] = {0};
+    for (uint32_t i = 0; i < seats->count; i++)
+        for (uint32_t j = 0; j < seats->count; j++)
+            ranks[i] += oplog_includes(p->log, has[i], has[j]);
+    const uint64_t reached = seats_reach(seats, ranks, need);
+    for (uint32_t i = 0; i < seats->count; i++)
+        if (ranks[i] == reached)
+            return has[i];
+    return LOG_START;
+}
+
+static struct log_pos position_in(const struct primary *p, const struct seats *seats,
+                                  poll_held *held, poll_need *need)
+{
+    struct log_pos has[GROUP_MAX];
+    for (uint32_t i = 0; i < seats->count; i++)
+        has[i] = held(p, &seats->of[i]);
+    return position(p, seats, has, need(seats));
+}
+
+struct log_pos poll_position(const struct primary *p, poll_held *held, poll_need *need)
+{
+    const struct poll *poll = &p->votes->poll;
+    const struct log_pos now = position_in(p, &poll->seats, held, need);
+    return is_joint(p) ? oplog_min(p->log, now, position_in(p, &poll->before, held, need)) : now;
+}
+
+struct log_pos poll_copies(const struct primary *p, poll_held *held, uint32_t least)
 {
     struct seats copies = p->votes->poll.seats;
-    struct stamp has[GROUP_MAX];
+    struct log_pos has[GROUP_MAX];
     uint32_t count = 0;
     for (uint32_t i = 0; i < copies.count; i++) {
         has[i] = held(p, &copies.of[i]);
         copies.of[i].votes = !copies.of[i].witness;
         count += copies.of[i].votes;
     }
-    return seats_reach(&copies, has, least < count ? least : count);
+    return position(p, &copies, has, least < count ? least : count);
 }
 
 /* --- replicas come and go --- */
@@ -265,8 +305,9 @@ static void take_in(struct seats *seats, struct seat seat)
 /* One that joins and holds all that is committed. */
 static bool has_caught_up(const struct primary *p, const struct peer *peer)
 {
-    return peer->joining && (peer->witness || peer->stream->mode == STREAM_WINDOW) &&
-           is_assigned(p, peer->node) && !stamp_less(peer->durable, p->group.committed) &&
+    return peer_joins(p, peer) && (peer->witness || peer->stream->mode == STREAM_WINDOW) &&
+           is_assigned(p, peer->node) &&
+           oplog_includes(p->log, progress_of(p, peer)->durable, oplog_committed(p->log)) &&
            now_ns(p) - peer->heard < 2 * p->timing.heartbeat + p->timing.retry;
 }
 
@@ -280,14 +321,14 @@ static bool next_seats(struct primary *p, struct seats *next)
         const struct seat *seat = seats_find(next, peer->node);
         if (!has_caught_up(p, peer))
             continue;
-        if (seat && seat->life == peer->life) {
-            peer->joining = false; /* it was away, or had more than others */
+        if (seat && seat->life == peer->incarnation) {
+            progress_event(p, peer, PEER_STOPS_JOINING); /* it was away, or had more than others */
             continue;
         }
         if (!seat && next->count == GROUP_MAX)
             continue;
         take_out(next, peer->node);
-        take_in(next, (struct seat){peer->node, 1, peer->witness, peer->life});
+        take_in(next, (struct seat){peer->node, 1, peer->witness, peer->incarnation});
         differs = true;
     }
     for (uint32_t i = 0; i < next->count; i++) {
@@ -312,7 +353,8 @@ static void leave(struct primary *p)
     const struct seats *seats = &p->votes->poll.seats;
     for (uint32_t i = 0; i < seats->count; i++) {
         const struct peer *peer = peer_find(p, seats->of[i].node);
-        if (!peer || seats->of[i].witness || stamp_less(peer->durable, p->group.committed))
+        if (!peer || seats->of[i].witness ||
+            !oplog_includes(p->log, progress_of(p, peer)->durable, oplog_committed(p->log)))
             continue;
         MARK(primary_left);
         lead_pass(p, peer->node);
@@ -326,8 +368,8 @@ void poll_tick(struct primary *p)
 {
     struct votes *v = p->votes;
     struct seats next;
-    bool committed = !stamp_less(p->group.committed, v->poll.at);
-    if (!p->settled || !committed || p->group.yields)
+    bool committed = poll_is_committed(p);
+    if (!is_settled(p) || !committed || p->group.yields)
         return;
     bool changes = !v->poll.before.count && next_seats(p, &next);
     if (!v->poll.before.count && !changes)
@@ -347,7 +389,7 @@ void poll_tick(struct primary *p)
         return; /* another time */
     p->group.view = poll_view(p, p->group.view.number, p->self);
     tell(&p->group, "%s", view_print(&p->group.view, text, sizeof text));
-    view_members(p);
+    adopt_members(p);
     poll_mark_witnesses(p);
     p->agreement->heartbeat(p);
     stream_pump_all(p);

@@ -10,6 +10,7 @@
  *        they come back, elect nobody once they have heard of the lapse.
  *   VR3  Later views carry the lapse, by which clients and backups know that changes were lost.
  */
+#include "core/replica/primary_backup/private.h"
 #include "core/replica/primary_backup/quorum/voting.h"
 
 void rescue_note(struct primary *p, const struct view *view, uint64_t revision)
@@ -49,6 +50,6 @@ void rescue_tick(struct primary *p)
     INVARIANT(poll_has_us(p) && v->promise.view == v->poll.view); /* VR1 */
     tell(&p->group, "rescue: this replica continues alone; changes that only others had are lost");
     p->rescued = true;
-    inherit_reign(p);
+    inherit_begin_term(p);
     become_primary(p);
 }

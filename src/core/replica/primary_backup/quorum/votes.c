@@ -54,19 +54,26 @@ bool seats_sound(const struct seats *seats)
            seats->read + seats->write > all;
 }
 
-struct stamp seats_reach(const struct seats *seats, const struct stamp held[GROUP_MAX],
-                         uint32_t need)
+uint64_t seats_reach(const struct seats *seats, const uint64_t held[GROUP_MAX], uint32_t need)
 {
-    struct stamp best = STAMP_ZERO;
+    uint64_t best = 0;
     for (uint32_t i = 0; i < seats->count; i++) {
         uint32_t votes = 0;
         for (uint32_t j = 0; j < seats->count; j++)
-            if (stamp_compare(held[j], held[i]) >= 0)
+            if (held[j] >= held[i])
                 votes += seats->of[j].votes;
-        if (votes >= need && stamp_compare(held[i], best) > 0)
+        if (votes >= need && held[i] > best)
             best = held[i];
     }
     return best;
+}
+
+/* One view has one primary, so its records are in the order of their timestamps. */
+int tip_compare(struct tip a, struct tip b)
+{
+    if (a.view != b.view)
+        return a.view < b.view ? -1 : 1;
+    return stamp_compare(a.last, b.last);
 }
 
 bool promise_vote(struct promise *promise, uint64_t view, uint32_t candidate)

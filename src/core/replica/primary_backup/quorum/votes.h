@@ -55,21 +55,15 @@ const struct seat *seats_find(const struct seats *seats, uint32_t node);
 /* VB1; and somebody has data. */
 bool seats_sound(const struct seats *seats);
 
-/* What replicas with `need` votes have reached: held[i] is what the one in seat i has. */
-struct stamp seats_reach(const struct seats *seats, const struct stamp held[GROUP_MAX],
-                         uint32_t need);
+/* The greatest value that replicas with `need` votes have reached, or 0. held[i] is of seat i. */
+uint64_t seats_reach(const struct seats *seats, const uint64_t held[GROUP_MAX], uint32_t need);
 
 struct tip {
     uint64_t view;
     struct stamp last;
 };
 
-static inline int tip_compare(struct tip a, struct tip b)
-{
-    if (a.view != b.view)
-        return a.view < b.view ? -1 : 1;
-    return stamp_compare(a.last, b.last);
-}
+int tip_compare(struct tip a, struct tip b);
 
 struct promise {
     uint64_t view;

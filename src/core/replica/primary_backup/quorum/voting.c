@@ -35,8 +35,7 @@
  */
 #include "core/replica/primary_backup/quorum/voting.h"
 
-#include <stdlib.h>
-#include <string.h>
+#include "core/replica/primary_backup/private.h"
 
 /* --- what is on the disk of this replica alone --- */
 
@@ -86,7 +85,7 @@ static void begin(struct primary *p)
     v->primary = p;
     p->votes = v;
     read_note(p);
-    p->durability.life = v->life;
+    p->durability.incarnation = v->life;
     p->group.waits_for_copies = true;
     poll_load(p);
     witness_load(p);
@@ -97,8 +96,8 @@ static void begin(struct primary *p)
     if (!p->group.whole || !poll_has_us(p))
         return; /* the registry says whom to ask */
     p->group.view = poll_view(p, v->poll.view, v->poll.primary);
-    p->part = PART_BACKUP;
-    view_members(p);
+    role_enter(p, ROLE_BACKUP);
+    adopt_members(p);
 }
 
 static bool busy(const struct primary *p)
@@ -120,9 +119,9 @@ static void found(struct primary *p, const struct view *view)
     p->group.view = *view;
     promise_follow(&p->votes->promise, view->number);
     if (poll_found(p) != OK)
-        return;                    /* the next start tries again */
-    p->votes->inherit.horizon = 0; /* there was no primary before */
-    inherit_reign(p);
+        return; /* the next start tries again */
+    clients_learn_leases(p->clients, (struct lease_news){.kind = LEASES_NONE});
+    inherit_begin_term(p);
     become_primary(p);
 }
 
@@ -138,7 +137,7 @@ static void learn(struct primary *p, const struct view *view, uint64_t revision)
         found(p, view);
         return;
     }
-    bool promised_more = view->number < v->promise.view && p->part != PART_LOOKING;
+    bool promised_more = view->number < v->promise.view && p->role.kind != ROLE_STARTING;
     if (view->number <= p->group.view.number || promised_more)
         return;
     promise_follow(&v->promise, view->number);
@@ -158,7 +157,7 @@ static void heartbeat_came(struct primary *p, uint32_t from, const struct messag
     poll_load(p); /* the voters may be others by now */
     if (m->heartbeat.view.number < v->promise.view &&
         m->heartbeat.view.number >= p->group.view.number &&
-        !(p->part == PART_CANDIDATE && v->promised && inherit_may_answer(p, m))) {
+        !(is_candidate(p) && v->promised && inherit_may_answer(p, m))) {
         /* It has promised more than that to somebody who was not elected: the primary needs a later
          * view. */
         struct message refusal = message_new(&p->group, MESSAGE_FLUSHED);
@@ -170,10 +169,10 @@ static void heartbeat_came(struct primary *p, uint32_t from, const struct messag
     if (!follow_knows(p, from, m))
         return;
     v->ballots = 0;
-    p->primary_resigned = false; /* if it hands over, it says so again */
+    as_follower(p)->primary_resigned = false; /* if it hands over, it says so again */
     if (!view_equal(&m->heartbeat.view, &p->group.view)) {
         p->group.view = m->heartbeat.view; /* the same, with others who vote */
-        view_members(p);
+        adopt_members(p);
     }
     p->quiet = m->heartbeat.quiet;
     struct peer *primary = peer_find(p, from);
@@ -182,12 +181,12 @@ static void heartbeat_came(struct primary *p, uint32_t from, const struct messag
         primary->answer_at = now_ns(p);
     }
     bool member = !m->heartbeat.must_join && view_has(&m->heartbeat.view, p->self);
-    if (!member && p->part != PART_JOINING) {
-        p->part = PART_JOINING;
-        p->next_join = 0;
-    } else if (member && (p->part == PART_CANDIDATE ||
-                          (p->group.whole && poll_has_us(p) && p->agreement->counts(p)))) {
-        p->part = PART_BACKUP;
+    if (!member && p->role.kind != ROLE_JOINING) {
+        role_enter(p, ROLE_JOINING);
+        as_follower(p)->next_join = 0;
+    } else if (member &&
+               (is_candidate(p) || (p->group.whole && poll_has_us(p) && p->agreement->counts(p)))) {
+        role_enter(p, ROLE_BACKUP);
     }
     v->held_until = now_ns(p) + p->timing.lease;
     inherit_answers(p, m);
@@ -205,7 +204,7 @@ bool votes_held(const struct primary *p, uint32_t candidate)
 static void answered(struct primary *p, uint32_t from, const struct message *m)
 {
     struct votes *v = p->votes;
-    if (p->part != PART_PRIMARY) {
+    if (!is_primary(p)) {
         election_answered(p, from, m);
         return;
     }
@@ -222,26 +221,31 @@ static void answered(struct primary *p, uint32_t from, const struct message *m)
 
 /* --- the log --- */
 
-struct stamp votes_holds(const struct primary *p, const struct seat *seat)
+static bool includes_record(const struct primary *p, struct log_pos pos, struct stamp own_record)
 {
-    struct stamp durable = p->durable, begun = p->votes->begun;
+    return oplog_includes(p->log, pos, oplog_at(p->log, own_record));
+}
+
+struct log_pos votes_holds(const struct primary *p, const struct seat *seat)
+{
+    struct log_pos durable = p->durable;
     uint64_t life = p->votes->life;
     if (seat->node != p->self) {
         const struct peer *peer = seat_peer(p, seat);
-        durable = peer ? peer->durable : STAMP_ZERO;
-        life = peer ? peer->life : 0;
+        durable = peer ? progress_of(p, peer)->durable : LOG_START;
+        life = peer ? peer->incarnation : 0;
     }
     if ((life != seat->life && !MUTANT(new_disk_is_old)) ||
-        (stamp_less(durable, begun) && !MUTANT(counts_before_view)))
-        return STAMP_ZERO;
+        (!includes_record(p, durable, p->votes->begun) && !MUTANT(counts_before_view)))
+        return LOG_START;
     return durable;
 }
 
-static void count(const struct primary *p, struct stamp *committed, struct stamp *stable)
+static void count(const struct primary *p, struct log_pos *committed, struct log_pos *stable)
 {
-    struct stamp copied = poll_copies(p, votes_holds, p->contract.least);
-    *committed = poll_reach(p, votes_holds, seats_write);
-    *stable = stamp_less(copied, *committed) ? copied : *committed; /* VN4 */
+    const struct log_pos copied = poll_copies(p, votes_holds, p->contract.least);
+    *committed = poll_position(p, votes_holds, seats_write);
+    *stable = oplog_min(p->log, copied, *committed); /* VN4 */
 }
 
 static bool counts(const struct primary *p)
@@ -251,7 +255,7 @@ static bool counts(const struct primary *p)
         return false; /* VE1: nothing more is said for this view */
     if (v->witness)
         return v->seen.view == p->group.view.number;
-    return (v->poll.view == p->group.view.number && !stamp_less(p->durable, v->begun)) ||
+    return (v->poll.view == p->group.view.number && includes_record(p, p->durable, v->begun)) ||
            MUTANT(diverged_counts);
 }
 
@@ -262,48 +266,37 @@ static void says(const struct primary *p, struct message *m)
     if (!v->witness)
         return;
     m->position.last = v->seen.last;
+    m->position.timeline = 0;
     m->position.durable =
-        counts(p) && !stamp_less(p->durable, v->noted) ? v->seen.last : STAMP_ZERO;
+        counts(p) && includes_record(p, p->durable, v->noted) ? v->seen.last : STAMP_ZERO;
 }
 
 static bool takes(const struct primary *p, uint32_t from, const struct message *m)
 {
     if (p->votes->witness)
         return false;
-    if (p->part == PART_CANDIDATE)
+    if (is_candidate(p))
         return election_takes(p, from, m);
-    return (p->part == PART_BACKUP || p->part == PART_JOINING) &&
+    return (p->role.kind == ROLE_BACKUP || p->role.kind == ROLE_JOINING) &&
            m->number == p->group.view.number && m->number >= p->votes->promise.view &&
            from == p->group.view.primary;
 }
 
 static void took(struct primary *p)
 {
-    if (p->part == PART_CANDIDATE)
-        p->candidate_since = now_ns(p); /* election.c, VE5 */
+    if (is_candidate(p))
+        as_candidate(p)->since = now_ns(p); /* election.c, VE5 */
     if (p->votes->witness)
         witness_load(p);
-    if (p->votes->poll.view != p->group.view.number || p->part == PART_CANDIDATE)
+    if (p->votes->poll.view != p->group.view.number || is_candidate(p))
         poll_load(p);
-}
-
-/* VN3: it is told to join, as if it were new. */
-static void diverged(struct primary *p, struct peer *peer)
-{
-    if (!peer->resigned)
-        tell(&p->group, "node %u has diverged, or lags beyond this log: it is repaired",
-             peer->node);
-    peer->resigned = true; /* until it has joined: the next heartbeat tells it */
 }
 
 static void joins(struct primary *p, uint32_t from, const struct message *m)
 {
-    struct peer *peer = p->part == PART_PRIMARY && is_assigned(p, from) ? peer_need(p, from) : NULL;
-    if (peer) {
-        peer->resigned = false;
-        if (!peer->joining)
-            peer->witness = poll_makes_witness(p, from);
-    }
+    struct peer *peer = is_primary(p) && is_assigned(p, from) ? peer_need(p, from) : NULL;
+    if (peer && !peer_joins(p, peer))
+        peer->witness = poll_makes_witness(p, from);
     join_asked(p, from, m);
 }
 
@@ -318,7 +311,7 @@ uint64_t votes_backoff(const struct primary *p)
 
 uint64_t votes_patience(const struct primary *p)
 {
-    const struct peer *primary = peer_find((struct primary *)(uintptr_t)p, p->group.view.primary);
+    const struct peer *primary = peer_find(p, p->group.view.primary);
     return p->timing.suspect * (1 + p->votes->hasty) + votes_backoff(p) +
            detector_margin_for(p, primary);
 }
@@ -328,14 +321,14 @@ static uint64_t patience(const struct primary *p)
 {
     if (!p->quiet)
         return votes_patience(p);
-    if (p->votes->wanted > p->heard)
-        return p->votes->wanted - p->heard + votes_patience(p);
+    if (p->votes->wanted > as_follower(p)->heard)
+        return p->votes->wanted - as_follower(p)->heard + votes_patience(p);
     return 2 * p->timing.failover;
 }
 
 static void wanted(struct primary *p)
 {
-    if (p->votes->wanted <= p->heard)
+    if (p->votes->wanted <= as_follower(p)->heard)
         p->votes->wanted = now_ns(p);
 }
 
@@ -350,16 +343,17 @@ static void hears(struct primary *p, uint32_t from, const struct message *m)
         inherit_resigned(p, m);
     }
     bool answers = m->kind == MESSAGE_REPLY || m->kind == MESSAGE_RENEWED;
-    if (answers && p->part == PART_BACKUP && from == p->group.view.primary &&
+    if (answers && p->role.kind == ROLE_BACKUP && from == p->group.view.primary &&
         m->number == p->group.view.number)
-        p->heard = now_ns(p);
+        as_follower(p)->heard = now_ns(p);
 }
 
 static void lost(struct primary *p, struct peer *peer)
 {
     uint64_t patience = votes_patience(p) - 2 * p->timing.heartbeat;
-    if (p->part == PART_BACKUP && peer->node == p->group.view.primary && p->heard > patience)
-        p->heard -= patience; /* it may have died: a wrong guess costs little */
+    if (p->role.kind == ROLE_BACKUP && peer->node == p->group.view.primary &&
+        as_follower(p)->heard > patience)
+        as_follower(p)->heard -= patience; /* it may have died: a wrong guess costs little */
 }
 
 /* --- time --- */
@@ -367,10 +361,11 @@ static void lost(struct primary *p, struct peer *peer)
 /* One that was to join, and hears no primary, may be the one that has everything. */
 static void joins_nobody(struct primary *p)
 {
-    if (p->part == PART_JOINING && p->group.whole && !repair_copies(p->repair) && poll_has_us(p) &&
-        silence_since(p, p->heard) >
+    if (p->role.kind == ROLE_JOINING && p->group.whole && !repair_copies(p->repair) &&
+        poll_has_us(p) &&
+        silence_since(p, as_follower(p)->heard) >
             p->timing.suspect + detector_margin(p) + (p->quiet ? p->timing.failover : 0))
-        p->part = PART_BACKUP;
+        role_enter(p, ROLE_BACKUP);
 }
 
 static void tick(struct primary *p)
@@ -383,13 +378,13 @@ static void tick(struct primary *p)
     abstain_tick(p);
     rescue_tick(p);
     joins_nobody(p);
-    if (p->part == PART_BACKUP && now_ns(p) - p->heard > 3 * patience(p))
+    if (p->role.kind == ROLE_BACKUP && now_ns(p) - as_follower(p)->heard > 3 * patience(p))
         p->stands_back_until = 0; /* nobody came before it */
-    if (p->part == PART_CANDIDATE)
+    if (is_candidate(p))
         election_tick(p);
-    else if (p->part == PART_PRIMARY)
+    else if (is_primary(p))
         lead_tick(p);
-    else if (p->part == PART_LOOKING && p->revision)
+    else if (p->role.kind == ROLE_STARTING && p->revision)
         view_tick(p); /* what the registry said could not be noted */
 }
 
@@ -445,9 +440,9 @@ const struct agreement by_votes = {
     .is_member = poll_agreed,
     .has_copy = poll_has_copy,
     .tell_witness = witness_tell,
-    .diverged = diverged,
     .stand = election_stand,
     .pass = lead_pass,
     .deliver = deliver,
     .stays = true,
+    .when_diverged = "has diverged, or lags beyond this log: it is repaired", /* VN3 */
 };

@@ -7,8 +7,8 @@
 #ifndef PACTFS_REPLICA_VOTING_VOTING_H
 #define PACTFS_REPLICA_VOTING_VOTING_H
 
-#include "core/replica/primary_backup/private.h"
 #include "core/replica/primary_backup/quorum/votes.h"
+#include "core/replica/primary_backup/state.h"
 
 #define HASTY_MOST   2u   /* so that a primary is replaced within timing.failover */
 #define HASTY_FOR    120u /* times timing.failover */
@@ -25,7 +25,6 @@ struct poll {
 
 /* The leases of clients that may be in force: see inherit.c. */
 struct inherit {
-    uint64_t horizon;
     uint64_t view, serial; /* of the newest heartbeat that was answered */
     uint64_t voted_in;     /* the latest view in which it may have voted for another */
     uint64_t joint_until;  /* as primary: VI5 */
@@ -87,19 +86,20 @@ struct votes {
     struct {                 /* the records that a candidate was sent last: VE4 */
         uint32_t to;
         uint64_t view, at;
-        struct stamp last;
+        struct log_pos last;
     } given;
 
     /* as primary */
     uint64_t asked;         /* when all were last asked whether it still is */
     uint64_t measured_from; /* until the answers to that question have come */
     bool measures;
-    uint32_t rounds;                  /* that were measured in this reign */
-    uint64_t requests, busy_at;       /* of clients, and when there was a new one */
-    uint64_t wanted;                  /* as backup: a client asks for the primary since */
-    uint64_t passed_at;               /* as primary: it let the voters go last; VN2 */
-    uint64_t held_until;              /* as backup: it votes for nobody else before; VN2 */
-    struct registry_change change;    /* the registry is told of the view */
+    uint32_t answer_us;            /* so long others take to answer this primary; 0: not measured */
+    uint32_t rounds;               /* that were measured in this term */
+    uint64_t requests, busy_at;    /* of clients, and when there was a new one */
+    uint64_t wanted;               /* as backup: a client asks for the primary since */
+    uint64_t passed_at;            /* as primary: it let the voters go last; VN2 */
+    uint64_t held_until;           /* as backup: it votes for nobody else before; VN2 */
+    struct registry_change change; /* the registry is told of the view */
     struct view published, publishes; /* as the registry has it; as it is being told */
     uint64_t publish_next;
     bool publishing;
@@ -108,7 +108,7 @@ struct votes {
 /* The replica in that seat, as this one sees it; NULL: it is this one, or was never heard of. */
 static inline const struct peer *seat_peer(const struct primary *p, const struct seat *seat)
 {
-    return peer_find((struct primary *)(uintptr_t)p, seat->node);
+    return peer_find(p, seat->node);
 }
 
 /* --- poll.c: who votes --- */
@@ -132,14 +132,18 @@ bool poll_has_copy(const struct primary *p, uint32_t node);
 bool poll_makes_witness(const struct primary *p, uint32_t node);
 /* As primary: the witnesses among the peers are known as such. */
 void poll_mark_witnesses(struct primary *p);
-typedef struct stamp poll_held(const struct primary *p, const struct seat *seat); /* what it has */
+typedef struct log_pos poll_held(const struct primary *p, const struct seat *seat); /* matched */
+typedef uint64_t poll_value(const struct primary *p, const struct seat *seat);
 typedef uint32_t poll_need(const struct seats *seats); /* so many votes */
 /* So many copies of the data have reached that, whatever their votes. */
-struct stamp poll_copies(const struct primary *p, poll_held *held, uint32_t least);
+struct log_pos poll_copies(const struct primary *p, poll_held *held, uint32_t least);
 /* A view of all who vote. */
 struct view poll_view(const struct primary *p, uint64_t number, uint32_t primary);
 /* What those with enough votes have reached; in both sets, while there are two. */
-struct stamp poll_reach(const struct primary *p, poll_held *held, poll_need *need);
+uint64_t poll_reach(const struct primary *p, poll_value *value, poll_need *need);
+struct log_pos poll_position(const struct primary *p, poll_held *held, poll_need *need);
+/* Is the record committed that says who votes? */
+bool poll_is_committed(const struct primary *p);
 void poll_tick(struct primary *p); /* as primary: replicas come and go */
 
 /* --- inherit.c: the leases of clients --- */
@@ -151,7 +155,7 @@ void inherit_answers(struct primary *p, const struct message *heartbeat);
 void inherit_tell(const struct primary *p, struct message *m);
 void inherit_vote_came(struct primary *p, const struct message *vote);
 void inherit_resigned(struct primary *p, const struct message *resign);
-void inherit_reign(struct primary *p); /* it is about to be the primary */
+void inherit_begin_term(struct primary *p); /* it is about to be the primary */
 /* As primary: how long a lease may last from now, if a hold set has answered the heartbeat that was
  * sent at `held`. */
 uint64_t inherit_may_grant(const struct primary *p, uint64_t held);

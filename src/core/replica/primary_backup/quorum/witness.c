@@ -25,9 +25,8 @@
  *
  * Source: Pâris, "Voting with witnesses: a consistency scheme for replicated files" (1986).
  */
+#include "core/replica/primary_backup/private.h"
 #include "core/replica/primary_backup/quorum/voting.h"
-
-#include <string.h>
 
 #include "core/replica/ancestry.h"
 
@@ -59,8 +58,7 @@ void witness_load(struct primary *p)
         return; /* or no more: it has copied the data */
     struct cursor c = cursor_over(version.value.data, version.value.len);
     v->seen.view = get_u64(&c);
-    v->seen.last.time = get_u64(&c);
-    v->seen.last.node = get_u32(&c);
+    v->seen.last = stamp_get(&c);
     v->noted = version.stamp;
 }
 
@@ -99,8 +97,9 @@ static bool advance(struct primary *p, const struct message_witness *told, const
     (void)ancestry_decode(told->ancestry, &next->ancestry);
     const enum timeline_relation relation =
         timeline_compare((struct timeline_position){&was->ancestry, was->offset},
-                         (struct timeline_position){&next->ancestry, told->last.time});
-    next->offset = completes_quorum(p, poll) ? told->last.time : told->committed.time;
+                         stamp_on(&next->ancestry, told->last));
+    next->offset =
+        stamp_on(&next->ancestry, completes_quorum(p, poll) ? told->last : told->committed).offset;
     if (relation == TIMELINE_FORKED)
         return p->votes->lapse > p->votes->seen.view || p->group.guard->may_forget(p->group.guard);
     if (relation != TIMELINE_UNKNOWN && next->offset < was->offset)
@@ -119,8 +118,7 @@ static enum err note(struct primary *p, struct tip tip, const struct message *m,
         return ERR_AGAIN;
     struct cursor c = cursor_over(bytes, sizeof bytes);
     put_u64(&c, tip.view);
-    put_u64(&c, tip.last.time);
-    put_u32(&c, tip.last.node);
+    stamp_put(&c, tip.last);
     c = cursor_over(offset, sizeof offset);
     put_u64(&c, next.offset);
     struct write writes[] = {
@@ -141,10 +139,11 @@ void witness_told(struct primary *p, uint32_t from, const struct message *m)
     struct tip tip = {m->number, m->witness.last};
     struct poll poll;
     if (m->number != p->group.view.number || m->number < v->promise.view || p->broken ||
-        from != p->group.view.primary || (p->part != PART_BACKUP && p->part != PART_JOINING) ||
+        from != p->group.view.primary ||
+        (p->role.kind != ROLE_BACKUP && p->role.kind != ROLE_JOINING) ||
         (p->group.whole && !v->witness) || poll_decode(m->body, &poll) != OK)
         return;
-    p->heard = now_ns(p);
+    as_follower(p)->heard = now_ns(p);
     if (tip_compare(tip, v->seen) > 0) { /* VW2 */
         enum err err = note(p, tip, m, &poll);
         if (err != OK)
@@ -153,9 +152,8 @@ void witness_told(struct primary *p, uint32_t from, const struct message *m)
         poll_load(p);
         set_whole(p, true);
     }
-    if (stamp_less(p->group.committed, m->witness.committed))
-        p->group.committed = m->witness.committed;
-    if (stamp_less(p->durable, v->noted))
+    oplog_commit(p->log, oplog_at(p->log, m->witness.committed));
+    if (!oplog_includes(p->log, p->durable, oplog_at(p->log, v->noted)))
         sync_kick(p); /* then it answers */
     else
         follow_ack(p);
@@ -166,7 +164,7 @@ void witness_told(struct primary *p, uint32_t from, const struct message *m)
 /* At the start of a view, a replica needs a round trip to say where its log ends. */
 static bool is_awaited(const struct primary *p, const struct peer *peer)
 {
-    return now_ns(p) - p->reign_began < p->timing.heartbeat &&
+    return now_ns(p) - as_primary(p)->began < p->timing.heartbeat &&
            (!peer || (!peer->disconnected && peer->node != p->votes->replaced));
 }
 
@@ -174,7 +172,7 @@ static bool is_awaited(const struct primary *p, const struct peer *peer)
 static bool answers(const struct primary *p, const struct peer *peer, uint64_t asked_at)
 {
     const uint64_t alive = peer_alive_at(p, peer, peer->heard);
-    return !peer->disconnected && !peer->resigned && !peer->full &&
+    return !peer->disconnected && !peer_is_expelled(p, peer) && !peer->full &&
            silence_since(p, alive > asked_at ? alive : asked_at) < votes_patience(p);
 }
 
@@ -182,16 +180,16 @@ static bool answers(const struct primary *p, const struct peer *peer, uint64_t a
 static bool keeps_working(const struct primary *p, const struct peer *peer)
 {
     const struct stream *stream = peer->stream;
-    if (!stream->unacked)
+    if (!stream_unacked(stream))
         return true;
-    const uint64_t asked_at = stream->unacked->at;
+    const uint64_t asked_at = stream_unacked(stream)->at;
     return answers(p, peer, asked_at) &&
            silence_since(p, stream->progressed > asked_at ? stream->progressed : asked_at) <
                STALL_MOST * p->timing.failover;
 }
 
-/* VW5. Everything, if it has data, and will sync the records that wait for it. */
-static struct stamp will_hold(const struct primary *p, const struct seat *seat)
+/* VW5. 1, if it has data, and will sync the records that wait for it. */
+static uint64_t will_hold(const struct primary *p, const struct seat *seat)
 {
     const struct peer *peer = seat_peer(p, seat);
     bool will;
@@ -200,44 +198,46 @@ static struct stamp will_hold(const struct primary *p, const struct seat *seat)
     else if (seat->node == p->self)
         will = !p->own_unacked ||
                silence_since(p, p->own_unacked->at) < STALL_MOST * p->timing.failover;
-    else if (!peer || peer->life != seat->life || peer->stream->mode != STREAM_WINDOW)
+    else if (!peer || peer->incarnation != seat->life || peer->stream->mode != STREAM_WINDOW)
         will = is_awaited(p, peer);
     else
         will = keeps_working(p, peer);
-    return will ? STAMP_MAX : STAMP_ZERO;
+    return will;
 }
 
-static struct stamp data_held(const struct primary *p, const struct seat *seat)
+static struct log_pos data_held(const struct primary *p, const struct seat *seat)
 {
-    return seat->witness ? STAMP_ZERO : votes_holds(p, seat);
+    return seat->witness ? LOG_START : votes_holds(p, seat);
 }
 
 /* Its sync would come after one of theirs, and decide nothing. */
 static bool is_spare(const struct primary *p, const struct peer *peer)
 {
     INVARIANT(peer->witness);
-    return !peer->joining && stamp_less(STAMP_ZERO, poll_reach(p, will_hold, seats_write));
+    return !peer_joins(p, peer) && poll_reach(p, will_hold, seats_write);
 }
 
 void witness_tell(struct primary *p, struct peer *peer)
 {
     bool spare = is_spare(p, peer);
-    struct stamp last = spare ? poll_reach(p, data_held, seats_write) /* VW5 */
-                              : poll_copies(p, votes_holds, 1);       /* VW4 */
+    struct progress *progress = progress_of(p, peer);
+    struct log_pos last = spare ? poll_position(p, data_held, seats_write) /* VW5 */
+                                : poll_copies(p, votes_holds, 1);          /* VW4 */
     uint64_t now = now_ns(p);
-    bool under_way = stamp_less(peer->durable, peer->last) && now - peer->told < p->timing.retry;
-    if (under_way || !stamp_less(peer->durable, last) ||
-        (spare && now - peer->told < p->timing.heartbeat))
+    bool under_way = !oplog_includes(p->log, progress->durable, progress->received) &&
+                     now - progress->witness_told < p->timing.retry;
+    if (under_way || oplog_includes(p->log, progress->durable, last) ||
+        (spare && now - progress->witness_told < p->timing.heartbeat))
         return;
     struct message m = message_new(&p->group, MESSAGE_WITNESS);
     uint8_t bytes[POLL_BYTES] = {0}, encoded[ANCESTRY_BYTES];
     struct ancestry ancestry;
     ancestry_of_store(p->store, &ancestry);
     m.witness.ancestry = ancestry_encode(&ancestry, encoded);
-    m.witness.last = last;
+    m.witness.last = log_pos_stamp(last);
     m.witness.committed = p->group.committed;
     m.body = poll_encode(&p->votes->poll, bytes);
-    peer->last = last;
-    peer->told = now;
+    progress->received = last;
+    progress->witness_told = now;
     send_message(&p->group, peer->node, &m);
 }
