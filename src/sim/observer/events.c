@@ -125,8 +125,16 @@ static void note_divergence(struct observer *o, const struct observed *primary)
     }
 }
 
+static bool is_ahead(const struct observer *o, const struct observed *r,
+                     const struct observed *other)
+{
+    return r->last != RECORD_UNKNOWN && other->last != RECORD_UNKNOWN && r->last != other->last &&
+           holds(o, r->last, other->last);
+}
+
 void note_all(struct observer *o)
 {
+    const struct observed *primary = replica_of(o, o->view.primary);
     uint32_t candidates = 0, members = 0, fenced = 0;
     EACH_REPLICA (o, r) {
         const bool is_member = r->env && view_has(&o->view, r->number);
@@ -135,6 +143,12 @@ void note_all(struct observer *o)
         fenced += is_member && r->probe.fenced;
         count_if(o, r->probe.fenced && r->probe.role == ROLE_CANDIDATE, SITUATION_FENCED_CANDIDATE);
         count_if(o, r->probe.fenced && has_unique_record(o, r), SITUATION_FENCED_LONGEST);
+        count_if(o, is_member && r->probe.fenced && primary && is_ahead(o, r, primary),
+                 SITUATION_FENCED_AHEAD);
+        count_if(o,
+                 r->env && r->probe.has_flushes && r->last != RECORD_UNKNOWN &&
+                     !holds(o, r->last, o->acknowledged),
+                 SITUATION_CANDIDATE_BEHIND);
         if (o->has_views && r->probe.role == ROLE_PRIMARY && r->probe.view == o->view.number)
             note_divergence(o, r);
     }

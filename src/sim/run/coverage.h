@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * coverage.h: what a run has reached: abstract states of the protocol, which guide the search, and
- * named rare situations, which show that the search is worth its time.
+ * named rare situations, which also show that the search is worth its time.
  */
 #ifndef PACTFS_SIM_RUN_COVERAGE_H
 #define PACTFS_SIM_RUN_COVERAGE_H
@@ -9,6 +9,7 @@
 #include "sim/scenario/strike.h"
 
 #define COVERAGE_STATES 512u
+#define SITUATION_WAYS  13u /* states, and so runs, that the search keeps for each situation */
 
 /* X(code, word, what has happened) */
 #define SITUATION_TABLE(X)                                                                         \
@@ -34,6 +35,8 @@
     X(FENCED_CANDIDATE, "fenced-candidate", "a fenced replica is a candidate")                     \
     X(FENCED_LONGEST, "fenced-longest", "a fenced replica has a record that no other has")         \
     X(FENCED_ALONE, "fenced-alone", "a fenced replica is the only running member")                 \
+    X(FENCED_AHEAD, "fenced-ahead", "a fenced member has a record that the view's primary lacks")  \
+    X(CANDIDATE_BEHIND, "candidate-behind", "a candidate with answers lacks acknowledged records") \
     X(PRIMARY_FLUSHES, "primary-flushes", "the view's primary answers a flush")                    \
     X(TWO_CANDIDATES, "two-candidates", "two candidates compete")                                  \
     X(TAKEOVER, "takeover", "a guard replaces a view")                                             \
@@ -54,8 +57,8 @@ enum situation {
 };
 
 /* States of one replica are few, so the search can return to each of them often. Those of the whole
- * volume lead it further. */
-enum state_scope { STATE_OF_REPLICA, STATE_OF_VOLUME, STATE_SCOPES };
+ * volume lead it further. In the situations, faults are known to hide. */
+enum state_scope { STATE_OF_REPLICA, STATE_OF_VOLUME, STATE_OF_SITUATION, STATE_SCOPES };
 
 /* Times count from the beginning of the phase with faults. */
 struct coverage {

@@ -100,5 +100,11 @@ void run_reached(struct run *run, enum state_scope scope, uint64_t state)
 
 void run_situation(struct run *run, enum situation situation)
 {
-    run->result->coverage.situations |= UINT64_C(1) << situation;
+    uint64_t *reached = &run->result->coverage.situations;
+    /* Runs that come by different ways do so at different times. The high bit keeps the state
+     * apart from those of a replica. */
+    const uint64_t way = sim_now(run->sim) / 1000 % SITUATION_WAYS;
+    if (!(*reached >> situation & 1))
+        run_reached(run, STATE_OF_SITUATION, UINT64_C(1) << 63 | (uint64_t)situation << 8 | way);
+    *reached |= UINT64_C(1) << situation;
 }

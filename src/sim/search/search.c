@@ -83,6 +83,8 @@ static const struct kept_run *run_of(const struct fault_search *search,
  * states many. A run that merely passes a state explores little from there. */
 static uint64_t familiarity(const struct known_state *known)
 {
+    if (known->reached.scope == STATE_OF_SITUATION) /* these are few, and worth any depth */
+        return known->visits;
     const uint64_t depth = 1 + known->reached.struck;
     const uint64_t visits_log = 64 - (uint64_t)__builtin_clzll(known->visits);
     return (1 + known->returns) * depth * depth * (1 + visits_log);
@@ -91,8 +93,10 @@ static uint64_t familiarity(const struct known_state *known)
 /* NULL: none has a run. */
 static struct known_state *rare_state(struct fault_search *search)
 {
+    static const enum state_scope scopes[] = {STATE_OF_REPLICA, STATE_OF_REPLICA, STATE_OF_VOLUME,
+                                              STATE_OF_SITUATION};
     const struct hash_table *states =
-        &search->states[chance_below(&search->chance, 3) ? STATE_OF_REPLICA : STATE_OF_VOLUME];
+        &search->states[scopes[chance_below(&search->chance, sizeof scopes / sizeof *scopes)]];
     struct known_state *all = states->entries, *best = NULL;
     uint32_t contenders = 0;
     for (uint32_t i = 0; states->count && i < LOOKS_MOST && contenders < CONTENDERS; i++) {
