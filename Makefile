@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # A front door to Meson: `make run` gives a mounted volume, `make test` proves the tree.
 .DEFAULT_GOAL := all
-.PHONY: all run stop demo test test-all test-rest test-slice coverage mutants upgrade chaos accidents reconcile guest kubernetes arm64 image manifests sim planted determinism bench failover fuzz soak clean install uninstall deb bundle test-bundle format lint sanitize tsan deps help
+.PHONY: all run stop demo test test-all test-rest test-slice coverage mutants upgrade chaos accidents reconcile guest kubernetes arm64 image manifests sim stable planted determinism bench failover fuzz soak clean install uninstall deb bundle test-bundle format lint sanitize tsan deps help
 
 BUILD  := build
 HOME_DIR := $(CURDIR)/.pactfs
@@ -95,6 +95,8 @@ planted: ## measure the search: the processor time in which it finds each plante
 	@scripts/build $(BUILD) tests/sim/pactfs-instrumented
 	@tests/sim/planted.py $(BUILD)/tests/sim/pactfs-instrumented $(PLANTED)
 
+stable: all ## does this commit meet the README's criterion for PRESET (default strong)? Needs root, and three hours
+	@scripts/stable --build $(BUILD) $(PRESET)
 coverage: ## the simulator's line coverage by folder; COVERAGE=--help lists the options
 	@scripts/deps build test
 	@scripts/coverage $(COVERAGE)
