@@ -33,6 +33,7 @@
     X(replaced_primary_reads_on, "a primary without members does not ask whether it was replaced") \
     X(equal_stamps_match, "a record of another timeline counts as the one with its timestamp")     \
     X(transfer_trusts_stamps, "a state transfer keeps objects of a fork that have equal stamps")   \
+    X(deposed_primary_ends_fence, "a fenced replica follows the primary that its clone deposed")   \
     X(outdated_home_stays_alone, "a replica whose home is outdated proposes a view of itself "     \
                                  "alone")
 

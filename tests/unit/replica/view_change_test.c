@@ -95,6 +95,28 @@ static void become_fenced_backup(struct manager *m)
     m->alive[2] = false;
     manager_view(m, m->view.number + 1, 2, BOTH);
     manager_incarnation(m, FENCE_CLONE);
+    manager_pass(m, HEARTBEAT); /* it reads the view */
+}
+
+/* FC12. The clone has formed the next view, but the watch has not shown that yet. */
+static void deposed_primary_ends_no_fence(void **state)
+{
+    struct manager *m = *state;
+    struct message heartbeat = {.kind = MESSAGE_HEARTBEAT, .heartbeat.sent_ns = 1};
+    m->alive[2] = false;
+    manager_view(m, m->view.number + 1, 2, BOTH);
+    m->away = true;
+    manager_incarnation(m, FENCE_CLONE);
+    heartbeat.heartbeat.view = m->view;
+    heartbeat.heartbeat.last = store_last_stamp(m->store);
+    for (int round = 0; round < 3; round++) {
+        const struct message *heard = manager_got(m, 2, MESSAGE_HEARD);
+        heartbeat.heartbeat.incarnation = heard ? heard->position.incarnation : 0;
+        manager_give(m, 2, &heartbeat);
+        manager_pass(m, HEARTBEAT);
+    }
+    assert_int_equal(m->guard.face.fenced, FENCE_CLONE);
+    assert_null(manager_got(m, 2, MESSAGE_HEARD)); /* nor does it get a lease */
 }
 
 /* M3 of durability.c */
@@ -367,6 +389,7 @@ int view_change_run(void)
     const struct CMUnitTest tests[] = {
         TEST(diverged_member_acknowledges_nothing),
         TEST(later_timestamp_ends_no_fence),
+        TEST(deposed_primary_ends_no_fence),
         TEST(fenced_member_gives_no_records_of_an_earlier_term),
         TEST(primary_of_too_few_reads_only_with_the_registry),
         TEST(fenced_candidate_asks_the_members_again),

@@ -732,6 +732,17 @@ static void witness_waits_for_the_former_primary(void **state)
     assert_non_null(manager_got(m, 3, MESSAGE_WITNESS));
 }
 
+/* Its clone had answered, and the volume is idle. */
+static void witness_that_has_lost_its_note_is_told_again(void **state)
+{
+    struct manager *m = *state;
+    manager_pass(m, FAILOVER);
+    assert_true(stamp_equal(m->has[3], last_of(m)));
+    m->has[3] = STAMP_ZERO;
+    manager_pass(m, FAILOVER);
+    assert_true(stamp_equal(m->has[3], last_of(m)));
+}
+
 /* --- VW6: node 1 is the witness, and node 2 the primary --- */
 
 #define SEEN_AT 5000u /* the offset of what it was told in view 10 */
@@ -793,6 +804,21 @@ static void witness_keeps_the_proof_of_a_loss(void **state)
     m->guard.disk_refuses = false;
     assert_true(tell_witness(m, (struct telling){.view = 11, .fork = SEEN_AT - 1}));
     assert_int_equal(m->guard.losses, 2);
+}
+
+/* VA1. The first primary names a record with a late timestamp, which the next one lacks. */
+static void fenced_voter_owes_no_record_of_an_earlier_view(void **state)
+{
+    struct manager *m = *state;
+    struct message late = {.kind = MESSAGE_HEARTBEAT, .heartbeat.last = {10 * SEEN_AT, 2}};
+    assert_true(tell_witness(m, (struct telling){.view = 10}));
+    manager_incarnation(m, FENCE_CLONE);
+    late.heartbeat.view = primary_of(m->manager)->group.view;
+    manager_give(m, 2, &late);
+    assert_true(primary_of(m->manager)->durability.fenced);
+    assert_true(tell_witness(m, (struct telling){.view = 11, .fork = SEEN_AT}));
+    beat(m, 2, 11, 1);
+    assert_false(primary_of(m->manager)->durability.fenced);
 }
 
 static void failover_proves_no_loss(void **state)
@@ -861,8 +887,10 @@ int voting_run(void)
         WITNESS(witness_is_spared_until_the_backup_is_silent),
         WITNESS(witness_does_not_overtake_a_backup_that_answers),
         WITNESS(witness_waits_for_the_former_primary),
+        WITNESS(witness_that_has_lost_its_note_is_told_again),
         AS_WITNESS(witness_keeps_the_proof_of_a_loss),
         AS_WITNESS(failover_proves_no_loss),
+        AS_WITNESS(fenced_voter_owes_no_record_of_an_earlier_view),
         AS_WITNESS(uncommitted_tip_proves_no_loss),
         AS_WITNESS(rescue_has_accepted_the_loss),
     };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * durability.c: replicas that answer for records in memory (`durable = synced`), and forget them
+ * durability.c: replicas that answer for records in memory (`durable = on-fsync`), and forget them
  * when they end.
  *
  * Definitions
@@ -13,7 +13,7 @@
  *                not synced, may be gone, the last first
  *
  * Invariants
- *   M1  With `synced`, committed is what every member holds; else what is stable. A request that
+ *   M1  With `on-fsync`, committed is what every member holds; else what is stable. A request that
  *       needs the disks (a sync, a new session, the end of a transaction) waits until it is stable.
  *   M2  A replica's position counts for the incarnation that reported it. The primary goes by the
  *       incarnation that answered its latest heartbeat, and listens to no other.
@@ -35,7 +35,7 @@
  *   M9  A member's answer to a flush counts only for the incarnation of the candidate that asked.
  *       Before a fence, the view may have gone on with a clone in the candidate's place.
  *
- * With `answered` the incarnation is 0 and nothing is forgotten, except by M7 and M8.
+ * With `on-ack` (DURABLE_ANSWERED) the incarnation is 0, and nothing is forgotten but by M7 and M8.
  *
  * Sources: Liskov, Ghemawat, Gruber, Johnson, Shrira and Williams, "Replication in the Harp File
  * System" (1991), sections 3 and 4: records in the memory of several machines; Liskov and Cowling,
@@ -217,7 +217,7 @@ bool durability_suffices(struct primary *p, struct view *next)
     if (next->count < p->group.view.count && now_ns(p) - as_follower(p)->heard < p->timing.lapse)
         return false;
     MARK(lapse);
-    tell(&p->group, "all replicas have restarted: the last unsynced changes may be lost");
+    tell(&p->group, "all replicas in reach have restarted: the last unsynced changes may be lost");
     next->lapse = next->number;
     return true;
 }

@@ -28,6 +28,8 @@
  *        before the clone ran. A primary with such a proposal acts as if restarted.
  *   FC11 A view counts as the replica's own under FC3 only if the registry has answered so. Its
  *        clone may have proposed an equal one.
+ *   FC12 A replica that is fenced ignores its primary until it has read the view from the registry.
+ *        Its clone may have deposed that primary, whose word must then not end the fence.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_FENCE_H
 #define PACTFS_REPLICA_PRIMARY_FENCE_H
@@ -45,11 +47,12 @@ struct view;
 
 struct fence {
     struct rm_standing standing;
-    enum fence_cause cause;   /* of the last time */
-    bool kept;                /* a restart would find the replica fenced */
-    uint64_t appointed_in;    /* the last view from one of the sources in FC3 */
-    uint64_t proposed;        /* the last view that came from its own proposal: FC11 */
-    struct log_pos caught_up; /* its last record when it ceased to be fenced */
+    enum fence_cause cause;     /* of the last time */
+    uint64_t view_unread_since; /* FC12: when it was fenced; 0: it has read the view since */
+    bool kept;                  /* a restart would find the replica fenced */
+    uint64_t appointed_in;      /* the last view from one of the sources in FC3 */
+    uint64_t proposed;          /* the last view that came from its own proposal: FC11 */
+    struct log_pos caught_up;   /* its last record when it ceased to be fenced */
     char key[REGISTRY_KEY_MAX + 1];
 };
 

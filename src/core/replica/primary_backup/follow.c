@@ -20,7 +20,7 @@ static bool follows_primary(const struct primary *p)
 
 static bool is_frozen(const struct primary *p)
 {
-    return now_ns(p) < as_follower(p)->frozen_until;
+    return now_ns(p) < as_follower(p)->frozen_until || p->fence.view_unread_since; /* L5, FC12 */
 }
 
 static bool has_log(const struct primary *p)
@@ -87,7 +87,7 @@ void follow_heartbeat(struct primary *p, uint32_t from, const struct message *m)
     if (!follow_knows(p, from, m))
         return;
     if (is_candidate(p)) {
-        if (p->proposal.active) /* L2: the registry may have accepted it */
+        if (p->proposal.active || p->fence.view_unread_since) /* L2, FC12 */
             return;
         MARK(candidate_gave_up);
         role_enter(p, ROLE_BACKUP);
@@ -161,6 +161,7 @@ static void append(struct primary *p, uint32_t from, const struct message *m)
         p->status.ignored++;
         return;
     }
+    assert_appended(p, log_pos_claim(m->record.before, m->record.timeline));
     p->status.records_received++;
     if (p->agreement->took)
         p->agreement->took(p);

@@ -14,9 +14,10 @@
  *
  * Invariants
  *   OL1  Matched positions are totally ordered.
- *   OL2  A claim is matched only if its timeline wrote this log at its timestamp. Without a
- *        timeline (a hoard, release 0.6, an older log), the record itself must be in memory.
- *   OL3  What cannot be shown is TIMELINE_UNKNOWN, and counts as no acknowledgement.
+ *   OL2  A claim is matched only if its timeline wrote this log at its timestamp.
+ *   OL3  Without a timeline, it is equal only to a record with exactly its timestamp. All else is
+ *        TIMELINE_UNKNOWN, and counts as no acknowledgement. That concerns hoards, release 0.6, old
+ *        logs, and records from the disk, which are sent only after a position has been checked.
  *   OL4  A state transfer replaces the history. Positions that were matched before are claims.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_BACKUP_OPLOG_H
@@ -49,7 +50,7 @@ void oplog_replaced(struct oplog *log);
 /* --- positions --- */
 
 struct log_pos oplog_last(const struct oplog *log);
-/* Matches a timestamp that comes from this replica's own store. */
+/* Matches a timestamp from this replica's own store, or from a primary whose log continues it. */
 struct log_pos oplog_at(const struct oplog *log, struct stamp stamp);
 struct log_pos log_pos_claim(struct stamp stamp, uint64_t timeline);
 /* OL2. True: this log has the record, and *pos is matched now. */

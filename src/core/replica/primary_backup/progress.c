@@ -69,7 +69,7 @@ bool peer_is_expelled(const struct primary *p, const struct peer *peer)
 
 /* --- positions --- */
 
-/* OL2 knows only the records in memory. These two were in the log when they were noted. */
+/* Without a timeline, oplog_match knows only the records in memory. These two were in the log when they were noted. */
 bool progress_match(const struct primary *p, const struct peer *peer, struct log_pos *claim)
 {
     const bool is_known =
@@ -80,20 +80,34 @@ bool progress_match(const struct primary *p, const struct peer *peer, struct log
     return is_known;
 }
 
+/* A witness has no log. It repeats a position that this primary has told it in this view. If it
+ * takes that back, its clone had answered, and it is told again. */
+static void witness_reports(struct primary *p, struct peer *peer,
+                            const struct message_position *said)
+{
+    struct progress *progress = progress_of(p, peer);
+    const struct log_pos durable = oplog_at(p->log, said->durable);
+    if (log_pos_is_start(durable) && oplog_includes(p->log, progress->durable, progress->received))
+        progress_forget(p, peer);
+    progress->durable = oplog_max(p->log, progress->durable, durable);
+}
+
 void progress_report(struct primary *p, struct peer *peer, const struct message_position *said)
 {
     struct progress *progress = progress_of(p, peer);
     struct log_pos last = log_pos_claim(said->last, said->timeline);
-    /* A witness has no log. It repeats a position that this primary has told it in this view. */
+    if (peer->witness) {
+        witness_reports(p, peer, said);
+        return;
+    }
     if (MUTANT(later_stamp_acknowledges))
         last = oplog_at(p->log, said->last);
-    if (!peer->witness && !progress_match(p, peer, &last))
+    if (!progress_match(p, peer, &last))
         return;
-    if (!peer->witness)
-        progress->received = last;
     /* The durable part of a matched log is matched, too. */
     const struct log_pos durable =
-        MUTANT(received_is_durable) && !peer->witness ? last : oplog_at(p->log, said->durable);
+        MUTANT(received_is_durable) ? last : oplog_at(p->log, said->durable);
+    progress->received = last;
     progress->durable = oplog_max(p->log, progress->durable, durable);
 }
 

@@ -55,6 +55,8 @@ static void read_done(struct registry_read *read)
     struct primary *p = read->ctx;
     struct view view;
     p->proposal.reading = false;
+    if (read->err == OK && p->proposal.read_at >= p->fence.view_unread_since)
+        p->fence.view_unread_since = 0; /* FC12 */
     if (read->err == OK && read->count == 1 &&
         record_decode_view(read->items[0].value, &view) == OK) {
         p->view_read = true;
@@ -203,6 +205,7 @@ void view_tick(struct primary *p)
         return;
     if (p->proposal.active && !(p->proposal.unsure && MUTANT(proposal_not_repeated)))
         send_proposal(p); /* the same again: whichever wins, the revision moves on */
-    else if (!p->view_read || (p->revision == 0 && p->group.view.number))
+    else if (!p->view_read || (p->revision == 0 && p->group.view.number) ||
+             p->fence.view_unread_since)
         read_view(p);
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
- * safety.c: see safety.h. The assertions work from the views themselves, and not from the state
- * by which the decisions were made. A mutant is let through where the simulator is to catch it.
+ * safety.c: see safety.h. The assertions take the members from the views themselves, but must
+ * believe the followers' reports. The simulator's observer checks those against the disks. A mutant
+ * is let through where the simulator is to catch it.
  */
 #include "core/replica/primary_backup/private.h"
 #include "core/replica/primary_backup/shutdown.h"
@@ -24,8 +25,12 @@ static bool all_hold(const struct primary *p, const struct view *view, struct lo
 
 void assert_commit(const struct primary *p, struct log_pos pos)
 {
+    const struct log_pos last = oplog_last(p->log);
     INVARIANT(is_primary(p) && p->group.view.primary == p->self); /* SP1 */
-    INVARIANT(oplog_includes(p->log, oplog_last(p->log), pos));   /* SP2 */
+    INVARIANT(oplog_includes(p->log, last, pos));
+    for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
+        INVARIANT(oplog_includes(p->log, last, progress_of(p, peer)->received) ||
+                  MUTANT(later_stamp_acknowledges)); /* SP2 */
     if (p->votes || MUTANT(commit_without_all))
         return;
     INVARIANT(all_hold(p, &p->group.view, pos)); /* SP3 */
@@ -42,7 +47,7 @@ static bool may_be_admitted(const struct primary *p, uint32_t node)
             MUTANT(join_before_durable));
 }
 
-/* With `durable = always`, a replica that only doubts the registry has all that it acknowledged. */
+/* With `durable = on-ack`, a replica that only doubts the registry has all that it acknowledged. */
 static bool has_committed_records(const struct primary *p, const struct view *next)
 {
     bool has = !p->durability.forgot || next->lapse == next->number ||
@@ -58,9 +63,20 @@ void assert_proposal(const struct primary *p, const struct view *next)
     INVARIANT(view_sound(next) && next->number > view->number && p->revision); /* SP1 */
     for (uint32_t i = 0; i < next->count; i++)
         INVARIANT(view_has(view, next->members[i]) ||
-                  may_be_admitted(p, next->members[i]));                             /* SP4 */
-    INVARIANT(view_has(view, next->primary) && p->group.whole);                      /* SP5 */
-    INVARIANT(is_primary(p) || (is_candidate(p) && has_committed_records(p, next))); /* SP5 */
+                  may_be_admitted(p, next->members[i]));        /* SP4 */
+    INVARIANT(view_has(view, next->primary) && p->group.whole); /* SP5 */
+    if (is_primary(p))
+        INVARIANT(next->primary == p->self ||
+                  holds(p, next->primary, oplog_last(p->log))); /* SP5 */
+    else
+        INVARIANT(next->primary == p->self && has_committed_records(p, next)); /* SP5 */
+}
+
+void assert_appended(const struct primary *p, struct log_pos before)
+{
+    const struct log_pos predecessor = oplog_at(p->log, p->window.last->before);
+    INVARIANT(!is_primary(p) && p->group.whole);
+    INVARIANT(oplog_equal(p->log, predecessor, before) || MUTANT(record_over_gap)); /* SP2 */
 }
 
 /* The lease counts from the sending of a heartbeat, which was before this replica heard it. */

@@ -179,6 +179,7 @@ static inline struct term *as_primary(const struct primary *p)
     return &unconst(p)->role.as.term;
 }
 
+/* In every role but the primary's, also as a candidate. */
 static inline struct following *as_follower(const struct primary *p)
 {
     INVARIANT(!is_primary(p));

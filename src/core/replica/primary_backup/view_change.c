@@ -136,6 +136,7 @@ static bool fence_deposes(const struct primary *p)
 static void fenced(struct primary *p)
 {
     p->durability.fenced = true;
+    p->fence.view_unread_since = MUTANT(deposed_primary_ends_fence) ? 0 : now_ns(p) + 1;
     if (!is_primary(p)) {
         durability_forget(p);
         as_follower(p)->heard = now_ns(p); /* its clone may have renewed the lease just now */

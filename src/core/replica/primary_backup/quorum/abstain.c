@@ -30,7 +30,7 @@ void abstain_fenced(struct primary *p)
 {
     p->durability.fenced = true;
     p->votes->abstention.since = now_ns(p);
-    p->votes->abstention.owed = STAMP_ZERO;
+    p->votes->abstention.owed_in = 0;
     if (is_candidate(p))
         role_enter(p, ROLE_BACKUP);
 }
@@ -71,8 +71,9 @@ void abstain_heartbeat(struct primary *p, const struct message *heartbeat)
     INVARIANT(!is_primary(p));
     if (!p->durability.fenced)
         return;
-    if (log_pos_is_start(oplog_at(p->log, abstention->owed)))
+    if (abstention->owed_in != p->group.view.number)
         abstention->owed = heartbeat->heartbeat.last;
+    abstention->owed_in = p->group.view.number;
     if (!p->agreement->counts(p)) /* else both records are in the primary's log */
         return;
     const struct stamp held = p->votes->witness ? p->votes->seen.last : store_last_stamp(p->store);

@@ -33,7 +33,8 @@ struct inherit {
 /* abstain.c */
 struct abstention {
     uint64_t since;        /* when it was last fenced */
-    struct stamp owed;     /* the end of the primary's log, as first heard since; ZERO: not yet */
+    struct stamp owed;     /* the end of the primary's log, as first heard since, */
+    uint64_t owed_in;      /* in this view; 0: not yet. The next view may lack that record */
     uint64_t ticked;       /* p->ticked has already advanced when abstain_tick runs */
     uint64_t checks_until; /* VA2 */
     uint64_t read_for;     /* the value of checks_until when the read began */
