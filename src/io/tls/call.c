@@ -273,6 +273,7 @@ static void connect_to(struct attempt *attempt, const struct sockaddr_storage *t
         return;
     }
     socket_options(attempt->fd, true);
+    socket_narrow(attempt->fd);
     attempt->stage = STAGE_CONNECT;
     attempt->events = POLLOUT;
     if (connect(attempt->fd, (const struct sockaddr *)to, len) == 0)

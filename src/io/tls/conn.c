@@ -275,7 +275,8 @@ void conn_start_tls(struct conn *conn)
 {
     struct transport *t = conn->transport;
     conn->state = CONN_HANDSHAKE;
-    conn->deadline_ms = transport_now(t) + t->options.handshake_ms;
+    path_measure(conn);
+    conn->deadline_ms = transport_now(t) + t->options.handshake_ms + conn->slack_ms;
     turn_due(t, conn->deadline_ms);
     if (seal_start(conn) != OK)
         conn_end(conn);
@@ -292,11 +293,13 @@ static void connected(struct conn *conn)
     socklen_t len = sizeof number;
     char sentence[SENTENCE];
     if (getsockopt(conn->fd, SOL_SOCKET, SO_ERROR, &number, &len) == 0 && number == 0) {
+        node->timeouts = 0;
         if (conn->transport->data.parent)
             data_announce(conn);
         conn_start_tls(conn);
         return;
     }
+    node->lossy_ends = 0; /* PA3 of path.c */
     snprintf(sentence, sizeof sentence, "%.120s cannot be reached: %s.", node->address,
              strerror(number));
     dial_failed(conn->transport, node, sentence);
@@ -318,6 +321,8 @@ void conn_count_record(struct conn *conn)
 /* The buffers go with the next record: SSL_free_buffers is unsafe before OpenSSL 3.0.14. */
 void conn_sweep(struct conn *conn)
 {
+    if (conn->state == CONN_OPEN && (conn->io.thread || conn->lately))
+        path_measure(conn);
     if (conn->io.thread) /* IO1 */
         return;
     if (conn->lately >= BUSY_RECORDS)
@@ -515,7 +520,7 @@ void conn_retire(struct conn *conn)
     struct transport *t = conn->transport;
     io_thread_stop(conn);
     conn->state = CONN_RETIRED;
-    conn->deadline_ms = transport_now(t) + t->options.handshake_ms;
+    conn->deadline_ms = transport_now(t) + t->options.handshake_ms + conn->slack_ms;
     turn_due(t, conn->deadline_ms);
     if (seal_flush(conn))
         conn_relieved(conn);

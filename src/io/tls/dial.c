@@ -61,6 +61,7 @@ static void connect_to(struct transport *t, struct node_place *node,
         return;
     }
     socket_options(fd, !t->options.no_delay_probe);
+    const uint32_t connect_ms = path_prepare(t, node, fd);
     if (connect(fd, (const struct sockaddr *)address, len) != 0 && errno != EINPROGRESS) {
         failed_errno(t, node);
         close(fd);
@@ -68,7 +69,7 @@ static void connect_to(struct transport *t, struct node_place *node,
     }
     struct conn *conn = conn_new(t, fd, false);
     conn->dialled = node->number;
-    conn->deadline_ms = transport_now(t) + CONNECT_MS;
+    conn->deadline_ms = transport_now(t) + connect_ms;
     turn_due(t, conn->deadline_ms);
     node->attempt = conn;
     outbox_move(&conn->plain, &node->waiting);

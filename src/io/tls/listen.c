@@ -116,12 +116,6 @@ void socket_options(int fd, bool alive)
     set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, (int)ALIVE_MS);
 }
 
-void socket_probe_rarely(int fd)
-{
-    set(fd, IPPROTO_TCP, TCP_KEEPIDLE, CLIENT_IDLE_S);
-    set(fd, IPPROTO_TCP, TCP_KEEPINTVL, CLIENT_PROBE_S);
-}
-
 /* --- taking connections --- */
 
 /* Room for a newcomer: of those that have not said who they are, the oldest goes. */

@@ -192,7 +192,7 @@ static void take_guest(struct conn *conn)
 void peers_take(struct conn *conn)
 {
     if (!conn->transport->options.self || (conn->identity.role && conn->identity.role != ROLE_NODE))
-        socket_probe_rarely(conn->fd);
+        path_probe_rarely(conn);
     if (conn->transport->closing)
         conn_end(conn);
     else if (conn->identity.role == ROLE_NODE)
@@ -220,6 +220,8 @@ void peers_ended(struct conn *conn)
     struct transport *t = conn->transport;
     uint32_t number = conn->server ? conn->peer : conn->dialled;
     struct node_place *node = number < TRANSPORT_NODES ? node_known(t, number) : NULL;
+    if (node && !conn->server)
+        path_note_end(conn, node);
     if (node)
         leave_node(conn, node);
     if (conn->peer < TRANSPORT_GUESTS || t->slots[conn->peer % TRANSPORT_PEERS] != conn)

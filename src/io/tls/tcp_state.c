@@ -20,5 +20,7 @@ struct tcp_state tcp_state_of(int fd)
                                   info.tcpi_pacing_rate == UINT64_MAX ? 0 : info.tcpi_pacing_rate,
                               .rtt_ms = info.tcpi_rtt / 1000,
                               .least_rtt_ms = info.tcpi_min_rtt / 1000,
-                              .retransmitted = info.tcpi_total_retrans};
+                              .retransmitted = info.tcpi_total_retrans,
+                              .out_of_order = info.tcpi_rcv_ooopack,
+                              .peer_window = info.tcpi_snd_wnd};
 }

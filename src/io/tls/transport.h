@@ -17,8 +17,8 @@
  *   T2  A node's number is its certificate's: nobody else's message is delivered as from it.
  *   T3  Bounds: TRANSPORT_PEERS connections, `queue_bytes` unsent for each (then send answers LIMIT
  *       to us; a guest that leaves answers unread is not read, or gets no more data), a handshake
- *       of at most `handshake_ms`, messages of at most NET_MESSAGE_MAX + TRANSPORT_SLACK. What
- *       breaks one is refused, counted, and ends its connection and nothing else.
+ *       of at most `handshake_ms` and four round trips, messages of at most NET_MESSAGE_MAX +
+ *       TRANSPORT_SLACK. What breaks one is refused, counted, and ends only its connection.
  *   T4  Messages of one connection arrive in order, once; but control messages overtake data,
  *       small messages overtake the data of other volumes, and a large message that repeats one in
  *       transit is dropped (bulk.c). When a connection breaks, both sides are told (lost); what was

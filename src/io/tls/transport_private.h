@@ -6,6 +6,7 @@
  *     turn.c       what is done once in a turn of the loop, and at deadlines
  *     listen.c     sockets, addresses; taking connections
  *     dial.c       attempts to reach a node
+ *     path.c       slow paths, and those that drop large packets
  *     conn.c       a connection's life: handshake, reading, its end
  *     seal.c       its writing half: from outboxes through TLS to the socket
  *     bulk.c       data in segments, so that control messages overtake it
@@ -30,6 +31,7 @@
 #include "io/tls/verify.h"
 
 #define CONNECT_MS     1000u   /* for TCP's handshake */
+#define SEGMENT_NARROW 1200    /* bytes of a TCP segment that fits the least MTU of IPv6 */
 #define AWAY_MS        300000u /* without any node, after which an agent is in no hurry */
 #define AWAY_AGAIN     15000u  /* then it tries each once in so many ms */
 #define LINGER_MS      500u    /* so that the reason for a refusal arrives */
@@ -84,6 +86,8 @@ struct conn {
     bool unread;    /* not read at present: it leaves too much unread, or memory is short */
     uint32_t peer;  /* its number; 0: not known yet */
     uint32_t dialled;
+    uint32_t slack_ms; /* what a slow path adds to its timeouts */
+    bool of_client;    /* one end is a client */
     struct data_preamble preamble;
     struct identity identity;
     struct frames in;
@@ -111,10 +115,12 @@ struct node_place {
     struct conn *conn, *attempt; /* open; on its way to be */
     struct outbox waiting;       /* for the next attempt */
     struct resolving *resolving;
-    uint64_t next_ms;  /* not tried again before */
-    uint32_t failures; /* of attempts: a name's next address is tried after each */
-    bool joined, lost; /* told; to be told */
-    bool refuses;      /* this side's certificate, as of the last try */
+    uint64_t next_ms;    /* not tried again before */
+    uint32_t failures;   /* of attempts: a name's next address is tried after each */
+    uint32_t timeouts;   /* of TCP's handshake, in a row */
+    uint32_t lossy_ends; /* connections in a row that ended after packets were lost */
+    bool joined, lost;   /* told; to be told */
+    bool refuses;        /* this side's certificate, as of the last try */
     char address[RECORD_ADDR_MAX];
     char trouble[SENTENCE];
 };
@@ -210,8 +216,6 @@ bool address_parse(const char *text, bool any, char host[RECORD_ADDR_MAX], uint1
 bool address_figures(const char *text, struct sockaddr_storage *out, socklen_t *len);
 void address_set_port(struct sockaddr_storage *address, uint16_t port);
 void socket_options(int fd, bool alive);
-/* One end is a client. Its requests show soon enough that the connection is lost. */
-void socket_probe_rarely(int fd);
 enum err listen_open(struct transport *t, struct store_error *error);
 void listen_close(struct transport *t);
 
@@ -223,6 +227,18 @@ void dial_hurry(struct transport *t);
 void dial_forget(struct node_place *node);
 /* What waited for it is lost, and that is told. */
 void dial_failed(struct transport *t, struct node_place *node, const char *sentence);
+
+/* --- path.c --- */
+/* Before connect(2), of a socket whose speed does not matter: it sends and gets no large packets. */
+void socket_narrow(int fd);
+/* Before connect(2) to the node. Returns how many milliseconds that may take. */
+uint32_t path_prepare(const struct transport *t, const struct node_place *node, int fd);
+/* Sets slack_ms and TCP's timeouts by the present round-trip time. */
+void path_measure(struct conn *conn);
+/* One end is a client. Its requests show soon enough that the connection is lost. */
+void path_probe_rarely(struct conn *conn);
+/* A connection that this side has dialled ends. */
+void path_note_end(const struct conn *conn, struct node_place *node);
 
 /* --- conn.c --- */
 struct conn *conn_new(struct transport *t, int fd, bool server);

@@ -169,6 +169,7 @@ static void too_late(struct conn *conn)
     struct node_place *node = conn->server ? NULL : node_known(t, conn->dialled);
     char sentence[SENTENCE];
     if (node && conn->state <= CONN_HANDSHAKE) {
+        node->timeouts += conn->state == CONN_CONNECTING;
         snprintf(sentence, sizeof sentence, "%.120s does not answer.", node->address);
         dial_failed(t, node, sentence);
     } else if (conn->state == CONN_HANDSHAKE) {
