@@ -1,6 +1,6 @@
 # Real nodes in network namespaces, with disks of their own. Alone: they measure time, and load both processors.
 if is_variable('pactfs')
-  foreach name : ['three_machines', 'failover', 'sequences', 'stateless', 'take', 'merge', 'gossip', 'where', 'slow_link', 'whole_file', 'isolation', 'closed_ports', 'suspend']
+  foreach name : ['three_machines', 'failover', 'sequences', 'stateless', 'take', 'merge', 'gossip', 'where', 'slow_link', 'whole_file', 'isolation', 'closed_ports', 'suspend', 'paths', 'power_loss']
     alone = name in ['where', 'slow_link']
     test('cluster_' + name, python, suite: ['cluster', 'heavy'], args: files(name + '_test.py'), depends: [pactfs, library_tool],
       env: environment({'PACTFS': pactfs.full_path(), 'LIBRARY_TOOL': library_tool.full_path()}), timeout: 300, is_parallel: not alone, priority: alone ? -1 : 0)

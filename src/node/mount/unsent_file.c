@@ -23,6 +23,7 @@
 #include "io/nofollow.h"
 #include "io/os/clock.h"
 #include "io/tls/signer.h"
+#include "io/uv/thread.h"
 #include "node/journal.h"
 
 /* Left to the replicas and the registry, which may share the disk. */
@@ -168,6 +169,36 @@ static void grow_region(struct unsent_region *region, size_t size)
         region->size = size;
     else
         file->full_until_ns = clock_ns(CLOCK_MONOTONIC) + FULL_NS;
+}
+
+struct persisting {
+    int file, folder;
+};
+
+/* A failure costs only the wait that this saves. */
+static void *sync_files(void *ctx)
+{
+    struct persisting *persisting = ctx;
+    (void)fsync(persisting->file);
+    (void)fsync(persisting->folder);
+    close(persisting->file);
+    close(persisting->folder);
+    free(persisting);
+    return NULL;
+}
+
+/* Not on the loop, and not through `lock`, which a slow disk would keep beyond the mount's end. */
+static void persist_region(struct unsent_region *region)
+{
+    const struct unsent_file *file = file_of(region);
+    struct persisting *persisting = zalloc(sizeof *persisting);
+    pthread_t thread = 0;
+    persisting->file = openat(file->folder, file->name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    persisting->folder = fcntl(file->folder, F_DUPFD_CLOEXEC, 0);
+    if (thread_start(&thread, "pactfs-journal", sync_files, persisting))
+        pthread_detach(thread);
+    else
+        sync_files(persisting);
 }
 
 /* --- kept changes --- */
@@ -450,6 +481,7 @@ void unsent_file_open(struct unsent_file *file, const char *home, const struct v
     bool created;
     *file = (struct unsent_file){.region = {.restarts = restarts,
                                             .write = write_region,
+                                            .persist = persist_region,
                                             .grow = grow_region,
                                             .keep = keep,
                                             .hold = hold},

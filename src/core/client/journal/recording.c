@@ -61,8 +61,14 @@ void recording_save(struct remote *remote)
         save_seen(remote);
     if (memcmp(&note, &journal->saved, sizeof note) == 0)
         return;
+    /* After a power failure the next mount names this session, which ends its grace period. */
+    const bool begins = note.session && note.writes_back &&
+                        (note.session != journal->saved.session || !journal->saved.writes_back);
+    struct unsent_region *region = remote->options.journal;
     journal->saved = note;
     recording_save_fenced(remote);
+    if (begins && region->size && region->persist)
+        region->persist(region);
 }
 
 void recording_save_fenced(struct remote *remote)

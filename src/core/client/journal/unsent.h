@@ -31,6 +31,8 @@ struct unsent_region {
     bool restarts;        /* the last process served the same kernel */
     /* Writes take effect in their order. */
     void (*write)(struct unsent_region *region, size_t at, const void *data, size_t len);
+    /* Begins to bring what was written to the disk, and does not wait. May be NULL. */
+    void (*persist)(struct unsent_region *region);
     /* Sets `size`, if there is room. */
     void (*grow)(struct unsent_region *region, size_t size);
     /* Stores a change that failed, for its owner. False: it stays in the journal. */

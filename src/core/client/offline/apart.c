@@ -40,6 +40,33 @@ static bool may_go_on(const struct request *request)
     return !request->op.txn && request->op.code != FS_BEGIN;
 }
 
+/* P12. The replicas have it, so a failure of the copy's disk is not the program's error. */
+static void end_copy_sync(struct request *request)
+{
+    struct apart_agent *a = request_pop(request);
+    a->in_sync--;
+    request->err = OK;
+}
+
+static void copy_synced(struct request *request)
+{
+    end_copy_sync(request);
+    request->done(request);
+}
+
+/* P12. As executor_ops.sync, after the primary has answered it. */
+static bool sync_copy(struct apart_agent *a, struct request *request)
+{
+    if (request->err != OK)
+        return true;
+    request_push(request, a, copy_synced);
+    a->in_sync++;
+    if (!replica_sync(a->replica, request))
+        return false;
+    end_copy_sync(request);
+    return true;
+}
+
 static void inner_done(struct request *request)
 {
     struct apart_agent *a = request_pop(request);
@@ -51,7 +78,8 @@ static void inner_done(struct request *request)
     }
     recent_names_learn(&a->names, request);
     open_tell(a, request);
-    request->done(request);
+    if (request->op.code || sync_copy(a, request))
+        request->done(request);
 }
 
 static bool ask_inner(struct apart_agent *a, struct request *request,
@@ -100,7 +128,7 @@ static bool make_durable(struct executor *executor, struct request *request)
         return false;
     }
     if (a->state == APART_TOGETHER)
-        return ask_inner(a, request, a->inner->ops->sync);
+        return ask_inner(a, request, a->inner->ops->sync) && sync_copy(a, request);
     request->err = hoarded_error(a->options.remote, request);
     return request->err != OK || replica_sync(a->replica, request);
 }
@@ -489,8 +517,9 @@ void apart_stop(struct apart_agent *a)
 bool apart_busy(const struct apart_agent *a)
 {
     const struct apart_round *round = &a->round;
-    return a->in_copy || a->in_inner || a->waiting || a->owed || a->for_locks || a->probing ||
-           a->asks_number || a->joining || round->busy || round->reading || round->syncing;
+    return a->in_copy || a->in_inner || a->in_sync || a->waiting || a->owed || a->for_locks ||
+           a->probing || a->asks_number || a->joining || round->busy || round->reading ||
+           round->syncing;
 }
 
 void apart_free(struct apart_agent *a)

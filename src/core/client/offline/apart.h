@@ -38,6 +38,8 @@
  *       fails with FORKED. A copy that names no timeline is taken to be of the volume's history.
  *   P11 Before the copy forgets which changes are its own, it stores the position at which the
  *       volume has taken them. That counts as the copy's position until they are undone.
+ *   P12 A sync that the primary has answered also waits for the copy's disk: after a power failure
+ *       the machine may start without a network.
  */
 #ifndef PACTFS_AGENT_APART_H
 #define PACTFS_AGENT_APART_H

@@ -104,6 +104,7 @@ struct apart_agent {
     uint64_t taken;  /* by the primary, as it said last: a number of `sent` */
     uint64_t weight; /* bytes of contents that were written since the round began */
     uint32_t in_inner, in_copy;
+    uint32_t in_sync; /* P12 */
     struct request *waiting, **waiting_end;
     struct stamp answered;
     bool silent; /* nothing was answered since it is back */
