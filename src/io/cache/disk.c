@@ -27,7 +27,8 @@
 #define ENTRY_COST   128u        /* of a name in a directory */
 #define OVERHEAD     (64u << 10) /* the directories and `state` */
 #define RESERVE_MOST (UINT64_C(1) << 30)
-#define VICTIMS      8192u /* remembered from one scan */
+#define INODES_MOST  (UINT64_C(1) << 16) /* that are left free */
+#define VICTIMS      8192u               /* remembered from one scan */
 #define NAME_SIZE    56u
 #define LOCK_MS      3000u
 #define STATE_MAGIC  UINT64_C(0x3145484341434650) /* "PFCACHE1" */
@@ -55,7 +56,8 @@ struct disk {
     struct state state;
     struct victim *victims; /* oldest first, from `next_victim` on */
     uint32_t victim_count, next_victim;
-    uint64_t available, reserve; /* of the disk */
+    uint64_t available, reserve;    /* of the disk */
+    uint64_t inodes, inode_reserve; /* likewise */
     pthread_mutex_t usage_mutex;
     struct disk_usage usage;
 };
@@ -288,6 +290,8 @@ static enum err read_state(struct disk *disk)
     uint64_t total = (uint64_t)space.f_blocks * space.f_frsize;
     disk->reserve = total / 20 < RESERVE_MOST ? total / 20 : RESERVE_MOST;
     disk->available = total ? (uint64_t)space.f_bavail * space.f_frsize : UINT64_MAX / 2;
+    disk->inode_reserve = space.f_files / 20 < INODES_MOST ? space.f_files / 20 : INODES_MOST;
+    disk->inodes = space.f_files ? space.f_favail : UINT64_MAX / 2; /* Btrfs counts none */
     return OK;
 }
 
@@ -317,7 +321,8 @@ static void publish_usage(struct disk *disk)
                                .drafts = state->drafts,
                                .capacity = by_limit < by_disk ? by_limit : by_disk,
                                .short_of_space =
-                                   disk->available < disk->reserve + 2 * piece_cost(PIECE_SIZE)};
+                                   disk->available < disk->reserve + 2 * piece_cost(PIECE_SIZE) ||
+                                   disk->inodes < disk->inode_reserve + 2};
     memcpy(usage.volume, state->volume, sizeof usage.volume);
     pthread_mutex_lock(&disk->usage_mutex);
     disk->usage = usage;
@@ -372,6 +377,7 @@ static void remove_piece(struct disk *disk, const char *name, const struct stat 
         return;
     disk->state.pieces = less(disk->state.pieces, cost_of((uint64_t)st->st_size));
     disk->available += cost_of((uint64_t)st->st_size);
+    disk->inodes++;
 }
 
 /* Unless it was used after the scan. */
@@ -386,7 +392,7 @@ static void evict_next(struct disk *disk)
 
 static enum err shortage(const struct disk *disk, uint64_t bytes)
 {
-    if (disk->available < disk->reserve + bytes)
+    if (disk->available < disk->reserve + bytes || disk->inodes < disk->inode_reserve + (bytes > 0))
         return ERR_NOSPC;
     const struct state *state = &disk->state;
     return state->pieces + state->drafts + OVERHEAD + bytes > state->limit ? ERR_LIMIT : OK;

@@ -11,6 +11,7 @@
  *        read. Nothing is synced: the checksums, which also cover the name, detect a torn piece.
  *   CD2  Space is taken only under the lock, after the least recently used pieces have made room.
  *        The directory stays within its limit, and leaves 5 % of the disk free, at most 1 GiB.
+ *        It also leaves 5 % of the inodes, at most 65,536.
  *   CD3  Drafts count toward the limit, and are never evicted to make room.
  *   CD4  Only the owner can read the directory. A deleted one is created again.
  *

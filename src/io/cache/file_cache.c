@@ -118,7 +118,7 @@ bool cache_covers(const struct file_cache *cache, const struct fs_attr *attr)
 
 bool cache_has_room(const struct file_cache *cache, uint64_t bytes)
 {
-    return cache->status.failure == OK && !cache->drained &&
+    return cache->status.failure == OK && !cache->hung && !cache->drained &&
            bytes <= disk_usage(cache->options.disk).capacity;
 }
 
@@ -152,6 +152,8 @@ static void tick(struct env_timer *timer)
         return;
     }
     env->ops->timer_start(env, timer, cache->drained ? DRAIN_NS : TRIM_NS);
+    if (!cache->drained)
+        reading_tick(cache);
     if (cache->drained || cache->trimming)
         return;
     cache->trimming = true;
@@ -385,7 +387,10 @@ struct executor *file_cache_executor(struct file_cache *cache)
 
 struct file_cache_status file_cache_status(const struct file_cache *cache)
 {
-    return cache->status;
+    struct file_cache_status status = cache->status;
+    if (cache->hung)
+        status.failure = ERR_TIMEOUT;
+    return status;
 }
 
 void file_cache_drain(struct file_cache *cache, void (*done)(void *ctx), void *ctx)

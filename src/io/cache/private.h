@@ -55,9 +55,7 @@ struct reading {
     void (*done)(struct reading *reading, bool ok); /* once, maybe at once */
     /* private */
     struct reading *next; /* among those that wait for the same thing */
-    struct env_job job;
     struct piece_key key;
-    enum err loaded;
 };
 
 struct frozen_attr {
@@ -76,6 +74,7 @@ struct churn {
 struct call_frame;
 struct downloads;
 struct fetch;
+struct load;
 struct writing;
 
 struct file_cache {
@@ -91,6 +90,9 @@ struct file_cache {
     struct fetch *fetches;
     uint32_t fetch_count;
     struct reading *starved; /* wait for a fetch to end */
+    LIST_HEAD(, load) loads; /* for which readings wait */
+    uint32_t hung;           /* CR4: jobs that were given up, and have not ended */
+    uint32_t store_ticks;
     bool storing;
     struct downloads *downloads;
     struct writing *writings;
@@ -142,6 +144,8 @@ void file_version_fetch_map(struct reading *reading);
 void reading_start(struct reading *reading);
 /* Continues, or fails, each of a list of waiting readings. */
 void reading_resume(struct reading *list, bool ok);
+/* Every two seconds: gives up waiting for a disk that hangs. */
+void reading_tick(struct file_cache *cache);
 
 /* --- download.c --- */
 

@@ -7,6 +7,9 @@
  *   CR2  A piece is fetched once for all readings. It serves them from memory until it is stored.
  *   CR3  At most FETCHES_MOST pieces are in memory. Further readings wait, so a slow disk slows the
  *        download and loses no piece.
+ *   CR4  A disk that leaves a load or a store unanswered for HUNG_TICKS *hangs* until that job ends.
+ *        Meanwhile readings that would wait for it fail, and so go to the volume (FC2).
+ *   CR5  A load has memory of its own, because it may outlast its reading.
  */
 #include <stdlib.h>
 
@@ -14,6 +17,18 @@
 #include "io/cache/private.h"
 
 #define FETCHES_MOST 16u
+#define HUNG_TICKS   5u
+
+struct load {
+    struct env_job job;
+    LIST_ENTRY(load) link;
+    struct file_cache *cache;
+    struct reading *reading; /* NULL: it has given up */
+    struct piece_key key;
+    uint32_t offset, length, ticks;
+    enum err err;
+    uint8_t data[];
+};
 
 struct fetch {
     struct fetch *next;
@@ -87,6 +102,7 @@ static void store_next(struct file_cache *cache)
     if (!fetch)
         return;
     cache->storing = true;
+    cache->store_ticks = 0;
     fetch->stored = cache->status.failure; /* a failing disk is not tried for each piece */
     cache_submit(cache, &fetch->job, store, stored);
 }
@@ -98,6 +114,7 @@ static void stored(struct env_job *job)
     cache_job_done(cache);
     cache_note_store(cache, fetch->stored);
     cache->storing = false;
+    cache->hung -= cache->store_ticks == HUNG_TICKS;
     fetch->arrived = false; /* it is stored, and ends now */
     store_next(cache);
     end_fetch(fetch);
@@ -164,15 +181,14 @@ static void advance(struct reading *reading)
         reading->into += length;
 }
 
-static void load(struct env_job *job)
+static void load_run(struct env_job *job)
 {
-    struct reading *reading = OWNER(job, struct reading, job);
-    size_t length = reading->goal == READING_DATA ? length_in_piece(reading) : 0;
-    reading->loaded = disk_load(reading->cache->options.disk, &reading->key,
-                                offset_in_piece(reading), (struct env_iov){reading->into, length});
+    struct load *load = OWNER(job, struct load, job);
+    load->err = disk_load(load->cache->options.disk, &load->key, load->offset,
+                          (struct env_iov){load->data, load->length});
 }
 
-static void missed(struct reading *reading)
+static void missed(struct reading *reading, enum err why)
 {
     struct file_cache *cache = reading->cache;
     reading->version->downloaded = false;
@@ -188,23 +204,79 @@ static void missed(struct reading *reading)
         wait_in(&cache->starved, reading);
         return;
     }
-    if (reading->loaded == ERR_CORRUPT && cache->status.damaged++ == 0)
+    if (why == ERR_CORRUPT && cache->status.damaged++ == 0)
         cache_log(cache, "a block in the cache is damaged, and is fetched again");
     start_fetch(reading);
 }
 
 static void loaded(struct env_job *job)
 {
-    struct reading *reading = OWNER(job, struct reading, job);
-    cache_job_done(reading->cache);
-    if (reading->loaded != OK) {
-        missed(reading);
+    struct load *load = OWNER(job, struct load, job);
+    struct file_cache *cache = load->cache;
+    struct reading *reading = load->reading;
+    const enum err err = load->err;
+    cache_job_done(cache);
+    if (!reading) {
+        cache->hung--;
+        free(load);
         return;
     }
-    if (reading->goal == READING_DATA)
-        reading->cache->status.hit_bytes += length_in_piece(reading);
+    LIST_REMOVE(load, link);
+    if (err == OK && load->length) {
+        memcpy(reading->into, load->data, load->length);
+        cache->status.hit_bytes += load->length;
+    }
+    free(load);
+    if (err != OK) {
+        missed(reading, err);
+        return;
+    }
     advance(reading);
     reading_start(reading);
+}
+
+static void start_load(struct reading *reading)
+{
+    struct file_cache *cache = reading->cache;
+    if (cache->hung) { /* CR4 */
+        reading->done(reading, false);
+        return;
+    }
+    const uint32_t length = reading->goal == READING_DATA ? length_in_piece(reading) : 0;
+    struct load *load = allocated(malloc(sizeof *load + length));
+    *load = (struct load){.cache = cache,
+                          .reading = reading,
+                          .key = reading->key,
+                          .offset = offset_in_piece(reading),
+                          .length = length};
+    LIST_INSERT_HEAD(&cache->loads, load, link);
+    cache_submit(cache, &load->job, load_run, loaded);
+}
+
+/* CR4 */
+void reading_tick(struct file_cache *cache)
+{
+    const bool hung_before = cache->hung;
+    if (cache->storing && cache->store_ticks < HUNG_TICKS && ++cache->store_ticks == HUNG_TICKS)
+        cache->hung++;
+    struct load *load = LIST_FIRST(&cache->loads);
+    bool overdue = false;
+    for (; load; load = LIST_NEXT(load, link))
+        overdue |= ++load->ticks == HUNG_TICKS;
+    if (!overdue && !cache->hung)
+        return;
+    struct reading *waiting = cache->starved;
+    cache->starved = NULL;
+    while ((load = LIST_FIRST(&cache->loads))) {
+        LIST_REMOVE(load, link);
+        wait_in(&waiting, load->reading);
+        load->reading = NULL;
+        cache->hung++;
+    }
+    if (!hung_before)
+        cache_log(cache, "the cache in %.400s does not answer: files are read remotely",
+                  disk_path(cache->options.disk));
+    reading_resume(waiting, false);
 }
 
 void reading_start(struct reading *reading)
@@ -219,7 +291,7 @@ void reading_start(struct reading *reading)
         bool has_data = reading->key.version != 0 && reading->goal != READING_KEY;
         struct fetch *fetch = has_data ? find_fetch(reading->cache, &reading->key) : NULL;
         if (has_data && !fetch) {
-            cache_submit(reading->cache, &reading->job, load, loaded);
+            start_load(reading);
             return;
         }
         if (fetch && !fetch->arrived) {

@@ -125,6 +125,8 @@ void caching_close(struct mounting *mounting, void (*next)(struct mounting *moun
 /* NULL: there is none. */
 static json_t *trouble(const struct disk_usage *usage, enum err failure)
 {
+    if (failure == ERR_TIMEOUT)
+        return json_string("its disk does not answer, so files are read remotely");
     if (failure == ERR_NOSPC || usage->short_of_space)
         return json_string("its disk is nearly full, so it holds less than its size allows");
     if (failure == ERR_LIMIT)
