@@ -52,6 +52,7 @@
 #include "io/lmdb/deferred.h"
 #include "io/lmdb/header.h"
 #include "io/lmdb/holes.h"
+#include "io/lmdb/map.h"
 #include "io/lmdb/trap.h"
 #include "io/lmdb/verify.h"
 #include "io/os/in_place.h"
@@ -297,15 +298,6 @@ static bool is_pad(int rc, const MDB_val *key)
     return rc == 0 && key->mv_size == PAD_LEN && *(const uint8_t *)key->mv_data != 0xff;
 }
 
-/* Where the file is mapped, from what lies in a leaf: a page begins with its number. */
-static const uint8_t *map_of(const struct env_index *index, const MDB_val *value)
-{
-    const uint8_t *page =
-        (const uint8_t *)((uintptr_t)value->mv_data & ~(uintptr_t)(index->page_size - 1));
-    struct cursor c = cursor_over(page, sizeof(uint64_t));
-    return page - get_u64(&c) * index->page_size;
-}
-
 static enum err guard_check(struct env_index *index, uint64_t txn_number)
 {
     uint8_t want[GUARD_BYTES];
@@ -324,7 +316,7 @@ static enum err guard_check(struct env_index *index, uint64_t txn_number)
     guard_fill(want, index->reader, stat.ms_entries);
     if (value.mv_size != GUARD_BYTES || memcmp(value.mv_data, want, GUARD_BYTES) != 0)
         return ERR_INDEX;
-    index->map = map_of(index, &value);
+    index->map = lmdb_map_of(value.mv_data, index->page_size);
     advise_map(index);
     return OK;
 }
@@ -580,7 +572,7 @@ enum err index_lmdb_refresh(struct env_index *index)
     if (!rc)
         rc = mdb_txn_renew(index->reader);
     if (!rc && !index->map && mdb_get(index->reader, index->dbi, &key, &value) == 0)
-        index->map = map_of(index, &value);
+        index->map = lmdb_map_of(value.mv_data, index->page_size);
     if (!rc)
         advise_map(index);
     return from_mdb(rc);
@@ -757,7 +749,7 @@ static int batch_open(struct env_batch *batch)
     if (!rc)
         rc = mdb_get(batch->txn, batch->dbi, &key, &value);
     if (!rc)
-        batch->map = map_of(batch->index, &value);
+        batch->map = lmdb_map_of(value.mv_data, batch->index->page_size);
     return rc ? rc : mdb_cursor_open(batch->txn, batch->dbi, &batch->cursor);
 }
 

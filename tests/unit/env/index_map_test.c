@@ -13,7 +13,9 @@
 
 #include <cmocka.h>
 
+#include "io/lmdb/header.h"
 #include "io/lmdb/index_lmdb.h"
+#include "io/lmdb/map.h"
 
 #define MIB     (UINT64_C(1) << 20)
 #define VALUE   8000u
@@ -85,6 +87,25 @@ static void the_map_grows_with_use(void **state)
     index_lmdb_close(index);
 }
 
+/* Page 2 of a file with pages of 16 KiB is a leaf with the guard, at each place in turn. */
+static void larger_pages_may_be_mapped_anywhere(void **state)
+{
+    const size_t small = 4096, large = 4 * small, node_header = 8;
+    uint8_t *memory = aligned_alloc(large, 4 * large);
+    (void)state;
+    assert_non_null(memory);
+    for (uint8_t *map = memory; map < memory + large; map += small)
+        for (uint16_t node_at = 18; node_at < large - 100; node_at += 2) {
+            const uint16_t header[] = {2, 0, 0, 0, 0, 0x02, 18, node_at, node_at};
+            uint8_t *leaf = map + 2 * large;
+            memset(memory, 0xff, 4 * large);
+            memcpy(leaf, header, sizeof header);
+            const uint8_t *guard = leaf + node_at + node_header + LMDB_GUARD_LEN;
+            assert_ptr_equal(lmdb_map_of(guard, (uint32_t)large), map);
+        }
+    free(memory);
+}
+
 static int make_directory(void **state)
 {
     *state = strdup("/tmp/pactfs-index-XXXXXX");
@@ -102,6 +123,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_map_grows_with_use, make_directory, remove_directory),
+        cmocka_unit_test(larger_pages_may_be_mapped_anywhere),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
