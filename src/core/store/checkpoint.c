@@ -405,6 +405,8 @@ void checkpoint_kick(struct store *store)
         answer_all(cp, store->failed);
     if (cp->running || store->failed || store->opening || store->read_only)
         return;
+    if (log_lacks_space(&store->log) && !store->closing)
+        return; /* L6 of log.c, which calls again */
     if (store->frozen && store->env->ops->mono_ns(store->env) < cp->retry_at)
         return; /* C3: waits for room */
     if (!store->frozen && !cp->waiting) {

@@ -16,10 +16,14 @@
  *   L4  Nothing accepted stays unsynced longer than limits.unsynced_ns plus the time of two jobs:
  *       the timer runs whenever appended is beyond durable.
  *   L5  After a failed write or sync nothing is written any more: every waiter gets the error.
+ *   L6  Except after store_outlast_full_disk, if a write finds no space, as on Btrfs after a
+ *       snapshot. Its pieces are still in memory, so the job is *deferred*, and runs again with the
+ *       timer. Meanwhile appends and syncs fail with NOSPC. A failed sync is never repeated.
  */
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/store/full_disk.h"
 #include "core/store/store_private.h"
 #include "core/store/write_out.h"
 
@@ -173,6 +177,8 @@ static enum err make_room(struct store *store, uint64_t total, enum log_claim cl
 {
     if (store->failed)
         return store->failed;
+    if (log_lacks_space(&store->log))
+        return ERR_NOSPC; /* L6 */
     if (total > store->limits.segment_bytes - SEGMENT_HEADER)
         return ERR_LIMIT;
     if (head_takes(store, total, claim))
@@ -390,6 +396,7 @@ static void flush_run(struct env_job *job)
                                      (int)flush->writes[i].iov_count);
     if (flush->ahead && !flush->err)
         flush->err = write_ahead(flush);
+    flush->found_no_space = flush->err == ERR_NOSPC;
     for (uint32_t i = 0; i < flush->sync_count && !flush->err && !MUTANT(log_skip_sync); i++)
         flush->err = ops->file_sync(flush->syncs[i]->file);
     if (MUTANT(log_error_ignored))
@@ -494,15 +501,20 @@ static void pieces_written(struct log *log, struct place start, struct place end
     }
 }
 
+static enum err trouble_of(const struct store *store)
+{
+    return store->failed ? store->failed : log_lacks_space(&store->log) ? ERR_NOSPC : OK;
+}
+
 static void answer_waiters(struct store *store)
 {
     struct log *log = &store->log;
-    while (log->waiting && (store->failed || log->waiting->lsn <= place_lsn(log->durable))) {
+    while (log->waiting && (trouble_of(store) || log->waiting->lsn <= place_lsn(log->durable))) {
         struct store_sync *sync = log->waiting;
         log->waiting = sync->next;
         if (sync->next && sync->next->lsn <= place_lsn(log->durable))
             MARK(log_group_commit);
-        sync->done(sync, sync->lsn <= place_lsn(log->durable) ? OK : store->failed);
+        sync->done(sync, sync->lsn <= place_lsn(log->durable) ? OK : trouble_of(store));
     }
 }
 
@@ -510,7 +522,16 @@ static void flush_done(struct env_job *job)
 {
     struct log_flush *flush = (struct log_flush *)job;
     struct store *store = flush->store;
-    flush->busy = false;
+    if (flush->found_no_space && store->log.outlasts_full_disk && !store->closing &&
+        !store->failed) {
+        flush->deferred = flush->lacks_space = true; /* L6 */
+        flush->ahead = NULL;
+        log_kick(store);
+        store_settle(store);
+        return;
+    }
+    const bool lacked_space = flush->lacks_space;
+    flush->busy = flush->lacks_space = false;
     if (flush->err)
         store_fail(store, flush->err, "writing the log");
     else
@@ -523,6 +544,10 @@ static void flush_done(struct env_job *job)
     }
     answer_waiters(store);
     log_kick(store);
+    if (lacked_space) {
+        checkpoint_kick(store);
+        cleaner_kick(store);
+    }
     store_settle(store);
 }
 
@@ -569,6 +594,17 @@ void log_kick(struct store *store)
         log->timer_running = true;
         store->env->ops->timer_start(store->env, &log->timer, store->limits.unsynced_ns);
     }
+    if (log_lacks_space(log))
+        answer_waiters(store);
+}
+
+/* L6 */
+static void repeat(struct log_flush *flush)
+{
+    if (!flush->deferred)
+        return;
+    flush->deferred = false;
+    flush->store->env->ops->submit(flush->store->env, &flush->job);
 }
 
 static void timer_fire(struct env_timer *timer)
@@ -578,7 +614,14 @@ static void timer_fire(struct env_timer *timer)
     MARK(log_timer);
     log->timer_running = false;
     log->sync_wanted = true;
+    repeat(&log->syncer);
+    repeat(&log->writer);
     log_kick(store);
+}
+
+void store_outlast_full_disk(struct store *store)
+{
+    store->log.outlasts_full_disk = true;
 }
 
 void store_sync(struct store *store, struct store_sync *sync)

@@ -32,6 +32,9 @@ struct log_flush {
     struct env_job job;
     struct store *store;
     bool busy, sync;
+    bool found_no_space; /* a write of its last run did */
+    bool lacks_space;    /* L6: from then on, until it has ended */
+    bool deferred;       /* L6: it is busy, and waits for the timer */
     uint64_t began_ns;
     struct segment *ahead; /* zeros are written to it behind the log's end, or NULL */
     uint32_t ahead_at;
@@ -64,13 +67,20 @@ struct log {
     struct segment_list unsynced; /* written to since the last sync began, in order */
     struct store_sync *waiting;   /* in order of lsn */
     bool sync_wanted, timer_running;
-    uint64_t switched_ns; /* when the head last changed */
-    uint32_t switches;    /* of the head, since the last sync began */
-    bool fast;            /* soon after the time before */
-    uint32_t small;       /* jobs in a row that wrote little */
-    bool wrote_ahead;     /* the writer ran since the last sync began: now the sync comes first */
+    bool outlasts_full_disk; /* L6 */
+    uint64_t switched_ns;    /* when the head last changed */
+    uint32_t switches;       /* of the head, since the last sync began */
+    bool fast;               /* soon after the time before */
+    uint32_t small;          /* jobs in a row that wrote little */
+    bool wrote_ahead; /* the writer ran since the last sync began: now the sync comes first */
     struct env_timer timer;
 };
+
+/* L6 of log.c */
+static inline bool log_lacks_space(const struct log *log)
+{
+    return log->writer.lacks_space || log->syncer.lacks_space;
+}
 
 /* What a record is for says how many of the segments that are held back are kept from it
  * (spare.c). */

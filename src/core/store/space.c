@@ -42,7 +42,7 @@ void space_look_again(struct store *store)
 
 bool space_is_full(const struct store *store)
 {
-    return store->full || store->retrying != RETRY_NONE;
+    return store->full || store->retrying != RETRY_NONE || log_lacks_space(&store->log);
 }
 
 void space_retry(struct store *store, enum retry why)
@@ -108,6 +108,8 @@ bool store_may_grow(const struct store *store, uint64_t bytes)
 
 enum store_space store_space(const struct store *store, uint64_t bytes, bool frees)
 {
+    if (!store->failed && log_lacks_space(&store->log))
+        return SPACE_NONE;
     if (store->failed || store->read_only ||
         has_place(store, bytes, frees ? CLAIM_FREES : CLAIM_NEW))
         return SPACE_THERE; /* or the commit says what else is wrong */

@@ -391,7 +391,7 @@ static uint64_t log_room(const struct store *store)
 
 bool store_has_room(const struct store *store)
 {
-    if (store->failed || store->read_only)
+    if (store->failed || store->read_only || log_lacks_space(&store->log))
         return true; /* commits fail at once, there is nothing to wait for */
     if (!store->full && log_room(store) < store->log.segment_size - SEGMENT_HEADER) {
         MARK(room_spare);

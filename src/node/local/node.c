@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "core/store/full_disk.h"
 #include "io/uv/env_uv.h"
 #include "node/logging.h"
 #include "node/metrics/volume.h"
@@ -290,8 +291,10 @@ static enum err open_volume(struct node *node, bool rebuild_index, struct store_
         err = home_make_volume(node->env, &node->home, &node->made_volume, error);
     if (err == OK)
         err = store_open(node->env, &options, &node->store, error);
-    if (err == OK)
+    if (err == OK) {
         store_set_most(node->store, node->contract.size_bytes);
+        store_outlast_full_disk(node->store);
+    }
     if (err == OK)
         err = replica_new(node->env, node->store, 1, geteuid(), getegid(), &node->replica);
     if (err != OK)
