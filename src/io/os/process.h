@@ -25,6 +25,8 @@ int process_wait(pid_t pid);
 int process_run(const char *const *words, struct streams streams);
 /* Of any process. A zombie has too: the first process of a container may be slow to reap it. */
 bool process_has_exited(pid_t pid);
+/* Raises the soft limit of open files to the hard limit. */
+void process_allow_many_files(void);
 
 /* fork(2), for a child that must not outlive its parent: it gets `signal` when the calling thread
  * ends, however that ends. posix_spawn cannot ask for that. */

@@ -13,10 +13,10 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "io/os/heap.h"
+#include "io/os/process.h"
 #include "io/tls/signer.h"
 #include "io/uv/env_uv.h"
 #include "node/cell/ask.h"
@@ -294,16 +294,6 @@ static void serve(struct cell *cell)
     uv_run(&cell->loop, UV_RUN_DEFAULT);
 }
 
-/* Each replica keeps at least seven open; a shell allows 1,024 unless asked for more. */
-static void allow_many_files(void)
-{
-    struct rlimit files;
-    if (getrlimit(RLIMIT_NOFILE, &files) != 0)
-        return;
-    files.rlim_cur = files.rlim_max;
-    setrlimit(RLIMIT_NOFILE, &files);
-}
-
 int cell_run(const struct cell_options *options)
 {
     struct store_error error = {""};
@@ -315,7 +305,7 @@ int cell_run(const struct cell_options *options)
     arena_init(&cell->in);
     arena_init(&cell->out);
     priority_raise();
-    allow_many_files();
+    process_allow_many_files(); /* each replica keeps at least seven open */
     open_loop(cell);
     enum err err = start(cell, &error);
     if (err != OK) {

@@ -27,6 +27,7 @@
 #include "core/contract/traits.h"
 #include "io/os/heap.h"
 #include "io/os/mountinfo.h"
+#include "io/os/process.h"
 #include "io/uv/env_uv.h"
 #include "node/logging.h"
 #include "node/metrics/volume.h"
@@ -843,6 +844,7 @@ int mounting_run(const struct mounting_options *options)
     logging_watch(&mounting->activity, program_slow, mounting);
     prepare_connection(mounting, options);
     priority_raise();
+    process_allow_many_files(); /* the draft of each open file takes some */
     open_loop(mounting);
     enum err err = start(mounting);
     if (err != OK) {
