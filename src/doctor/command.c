@@ -183,6 +183,7 @@ static int examine(struct doctor *doctor, const struct arguments *arguments)
     if (err != OK)
         return complain("%s", error.text);
     doctor_inspect_exports(doctor);
+    doctor_inspect_updatedb(doctor);
     doctor_ask_nodes(doctor);
     const struct diagnosis diagnosis = diagnose(&doctor->facts, &doctor->arena);
     if (option_given(arguments, "--json"))

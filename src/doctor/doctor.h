@@ -34,6 +34,8 @@ static inline json_t *doctor_keep(struct doctor *doctor, json_t *json)
 enum err doctor_inspect(struct doctor *doctor, text_rows paths, struct store_error *error);
 /* exports.c: adds the unsafe NFS and SMB exports of this machine. */
 void doctor_inspect_exports(struct doctor *doctor);
+/* updatedb.c: adds the mounts of this machine that are indexed every night. */
+void doctor_inspect_updatedb(struct doctor *doctor);
 /* ask_nodes.c: adds what the running nodes say. */
 void doctor_ask_nodes(struct doctor *doctor);
 /* command.c: the output of --json, as docs/reference/commands.md describes it. */

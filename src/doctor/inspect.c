@@ -14,6 +14,7 @@
 #include "doctor/doctor.h"
 #include "io/etcd/child.h"
 #include "io/etcd/program.h"
+#include "io/os/inodes.h"
 #include "io/tls/transport.h"
 #include "io/whole_file.h"
 #include "node/cell/chunks/label.h"
@@ -276,6 +277,7 @@ static struct home_facts *add_home(struct doctor *doctor, const char *path, enum
     client_close(&client);
     home->authority_key = has_file(path, "tls/ca.key");
     home->read_only = access(path, W_OK) != 0;
+    home->lacks_inodes = inodes_are_scarce(path);
     if (statvfs(path, &space) == 0) {
         home->total = count_of((uint64_t)space.f_blocks * space.f_frsize);
         home->available = count_of((uint64_t)space.f_bavail * space.f_frsize);

@@ -105,6 +105,7 @@ FAULTS = [
     (lambda c: c.status[2].update(wire={'version': 3}), ['upgrade']),
     (lambda c: c.status[2].update(certificate={'not_after': NOW + DAY}), ['down /2 --force; up /2']),
     (lambda c: c.status[2].update(disks=[{'path': '/d', 'state': 'ok', 'total': 100, 'available': 1}]), ['free-space']),
+    (lambda c: c.status[2].update(disks=[{'path': '/d', 'state': 'ok', 'total': 100, 'available': 90, 'lacks_inodes': True}]), ['free-inodes']),
     (lambda c: c.status[2].update(disks=[{'path': '/d', 'state': 'unavailable'}]), ['repair-disk', 'disk delete /d --home /2']),
     (lambda c: c.disks.append({'path': '/d', 'number': 7, 'node': 9}), ['disk add /d --home /1']),
     (lambda c: damage(c, unrepaired=0, trouble='It cannot start.'), ['repair-replica']),

@@ -36,7 +36,7 @@ DECLARE_WORDS(home_word, HOME_WORDS);
     F(COUNT, total) F(MARK, foreign_address) F(COUNT, busy_port) F(MARK, unsent) \
     F(TEXT, last_mount) F(ROWS, nodes, address_report) F(ROWS, disks, disk_report) \
     F(ROWS, replicas, stored_facts) F(ROWS, quarantine, entry_report) \
-    F(PART, status, status_report) \
+    F(PART, status, status_report) F(MARK, lacks_inodes) \
     /* its copy of the registry */ \
     F(COUNT, revision) F(TEXT, history) \
     /* it has the files of a registry member; that knows no other; that is no etcd */ \
@@ -64,6 +64,10 @@ DECLARE_REPORT(node_facts, NODE_FACTS);
 #define EXPORT_FACTS(F) F(NAME, server) F(NAME, path) F(NAME, setting) F(NAME, file)
 DECLARE_REPORT(export_facts, EXPORT_FACTS);
 
+/* updatedb walks this mount, whose file system has this `type`. */
+#define INDEXED_FACTS(F) F(NAME, path) F(NAME, type)
+DECLARE_REPORT(indexed_facts, INDEXED_FACTS);
+
 /* A `file` of the observer's home, or the newest certificate of the client `holder`. */
 #define EXPIRY_FACTS(F) F(TEXT, file) F(NAME, holder) F(COUNT, not_after)
 DECLARE_REPORT(expiry_facts, EXPIRY_FACTS);
@@ -83,7 +87,7 @@ DECLARE_WORDS(scope_word, SCOPE_WORDS);
     F(OFFSET, clock_ms) F(ROWS, homes, home_facts) F(ROWS, disks, data_disk_facts) \
     F(ROWS, nodes, node_facts) F(ROWS, volumes, volume_report) F(TEXT, volumes_error) \
     F(ROWS, unsafe_exports, export_facts) F(ROWS, certificates, expiry_facts) \
-    F(ROWS, events, event_facts)
+    F(ROWS, events, event_facts) F(ROWS, indexed_mounts, indexed_facts)
 DECLARE_REPORT(cell_facts, CELL_FACTS);
 
 /* The rest of an answer to `overview`, whose nodes, volumes and events read as cell_facts. */

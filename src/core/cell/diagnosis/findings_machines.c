@@ -32,6 +32,8 @@ OF_MACHINE(link_cut, "link-cut", TRAIT_CUTS_LINK, "@ cannot reach a running node
            "@ cannot reach running nodes");
 OF_MACHINE(space_low, "space-low", TRAIT_LACKS_SPACE, "A disk of @ is nearly full",
            "Disks of @ are nearly full");
+OF_MACHINE(inodes_low, "inodes-low", TRAIT_LACKS_SPACE, "A disk of @ lacks inodes",
+           "Disks of @ lack inodes");
 OF_MACHINE(disk_ahead, "disk-ahead", 0, "A disk of @ is newer than its home", NULL);
 OF_MACHINE(disk_unusable, "disk", 0, "A data disk of @ is not in use", NULL);
 OF_MACHINE(disk_orphaned, "disk-orphaned", 0, "No node uses @", NULL);
@@ -68,6 +70,7 @@ OF_MACHINE(home_diverged, "home-diverged", 0, "@ may have changes that the cell 
 OF_MACHINE(address_unknown, "address-unknown", 0, "@ lacks a node's address", NULL);
 OF_MACHINE(unsent_changes, "unsent-changes", 0, "@ has unsent changes", NULL);
 OF_MACHINE(export_unsafe, "export-unsafe", 0, "@ is exported unsafely", NULL);
+OF_MACHINE(mount_indexed, "mount-indexed", 0, "updatedb walks @", NULL);
 /* clang-format on */
 
 /* --- of nodes and of homes --- */
@@ -77,6 +80,9 @@ static struct finding *check_space(struct exam *exam, const char *subject, struc
                                    const struct held_space *use)
 {
     char available[32], total[32], held[256] = "";
+    if (disk.lacks_inodes)
+        FIND(exam, &inodes_low, WARNING, subject, "%s has almost no free inodes, as df -i shows",
+             disk.path);
     if (!space_is_low(disk.total, disk.available))
         return NULL;
     return FIND(exam, &space_low, WARNING, subject, "%s has only %s of %s free%s", disk.path,
@@ -87,8 +93,10 @@ static struct finding *check_space(struct exam *exam, const char *subject, struc
 
 static struct disk_report disk_of(const struct home_facts *home)
 {
-    return (struct disk_report){
-        .path = home->path, .total = home->total, .available = home->available};
+    return (struct disk_report){.path = home->path,
+                                .total = home->total,
+                                .available = home->available,
+                                .lacks_inodes = home->lacks_inodes};
 }
 
 /* `what` is the certificate. */
@@ -402,4 +410,8 @@ void check_machines(struct exam *exam)
         FIND(exam, &export_unsafe, WARNING, export->path,
              "%s exports it without `%s`, so its clients can miss other machines' changes or locks",
              export->server, export->setting);
+    EACH_ROW (mount, facts->indexed_mounts)
+        FIND(exam, &mount_indexed, NOTICE, mount->path,
+             "updatedb walks this volume every night. Add %s to PRUNEFS in /etc/updatedb.conf",
+             mount->type);
 }

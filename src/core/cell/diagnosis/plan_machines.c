@@ -23,6 +23,13 @@ static struct step *reconnect_step(const struct exam *exam, const struct node_fa
                     ARGV("demo", "heal", node->demo_dir ? "--dir" : NULL, node->demo_dir));
 }
 
+static struct step *free_inodes(const struct exam *exam, const char *path, const char *node)
+{
+    return step_new(exam, "free-inodes",
+                    "Delete other files from the disk %s%s%s, which lacks inodes.", path,
+                    node ? " of " : "", node ? node : "");
+}
+
 static struct step *local_step(const struct exam *exam, const struct home_facts *home)
 {
     const struct store_report *store = &home->status.store;
@@ -40,6 +47,8 @@ static struct step *local_step(const struct exam *exam, const struct home_facts 
         return step_run(
             exam, step_new(exam, "restore-files", "Restore the unreadable files from a backup."),
             "", ARGV("scrub", path, "--files"));
+    if (home->lacks_inodes)
+        return free_inodes(exam, path, NULL);
     if (space_is_low(home->total, home->available) || store->full.yes)
         return step_new(exam, "free-space", "Free space on the disk of %s.", path);
     return store->known ? NULL : step_wait(exam, "Wait, and read %s/log.", path);
@@ -482,6 +491,10 @@ struct step *plan_waits(const struct exam *exam)
 
 struct step *plan_space(const struct exam *exam)
 {
+    EACH_ROW (node, exam->facts->nodes)
+        EACH_ROW (disk, node->status.disks)
+            if (disk->lacks_inodes)
+                return free_inodes(exam, disk->path, node->name);
     EACH_ROW (volume, exam->facts->volumes) {
         EACH_ROW (node, volume->no_space)
             return step_new(exam, "free-space", "Free space on the disk of %s.", node->name);

@@ -86,7 +86,7 @@ DECLARE_WORDS(disk_word, DISK_WORDS);
 
 #define DISK_REPORT(F) \
     F(NAME, path) F(WORD, state, disk_word) F(COUNT, total) F(COUNT, available) F(MARK, home) \
-    F(COUNT, number) F(COUNT, generation)
+    F(COUNT, number) F(COUNT, generation) F(MARK, lacks_inodes)
 DECLARE_REPORT(disk_report, DISK_REPORT);
 
 #define ENTRY_KINDS(W) W(ENTRY_IS_REPLICA, "replica") W(ENTRY_IS_WITNESS, "witness")

@@ -14,6 +14,7 @@
 #include "core/cell/purge.h"
 #include "io/json.h"
 #include "io/json_name.h"
+#include "io/os/inodes.h"
 #include "io/uv/thread_pool.h"
 #include "io/whole_file.h"
 #include "node/cell/calls.h"
@@ -690,6 +691,7 @@ void disks_report(struct cell *cell, struct arena *arena, struct status_report *
     struct disk_report *row = ADD_ROW(arena, status->disks);
     *row = row_of(cell->home.path, there ? state : "unavailable", space);
     row->home = true;
+    row->lacks_inodes = inodes_are_scarce(cell->home.path);
     EACH_DISK(cell)
     {
         row = ADD_ROW(arena, status->disks);
