@@ -7,8 +7,8 @@
  *   CR2  A piece is fetched once for all readings. It serves them from memory until it is stored.
  *   CR3  At most FETCHES_MOST pieces are in memory. Further readings wait, so a slow disk slows the
  *        download and loses no piece.
- *   CR4  A disk that leaves a load or a store unanswered for HUNG_TICKS *hangs* until that job ends.
- *        Meanwhile readings that would wait for it fail, and so go to the volume (FC2).
+ *   CR4  A disk that leaves a load or a store unanswered for HUNG_TICKS *hangs* until that job
+ *        ends. Meanwhile readings that would wait for it fail, and so go to the volume (FC2).
  *   CR5  A load has memory of its own, because it may outlast its reading.
  */
 #include <stdlib.h>

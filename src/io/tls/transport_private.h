@@ -229,7 +229,7 @@ void dial_forget(struct node_place *node);
 void dial_failed(struct transport *t, struct node_place *node, const char *sentence);
 
 /* --- path.c --- */
-/* Before connect(2), of a socket whose speed does not matter: it sends and gets no large packets. */
+/* Before connect(2), of a socket whose speed does not matter: no packet will be large. */
 void socket_narrow(int fd);
 /* Before connect(2) to the node. Returns how many milliseconds that may take. */
 uint32_t path_prepare(const struct transport *t, const struct node_place *node, int fd);
