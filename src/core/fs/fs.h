@@ -35,11 +35,11 @@
 #define FS_IO_MAX      (1u << 20)          /* bytes of one read or write */
 #define FS_COPY_MAX    (1u << 20)          /* bytes of one copy; longer ones are cut short */
 #define FS_TICK_NS     4000000             /* as coarse as Linux's clock of files may be */
-#define FS_TRIM_MAX    65536u              /* blocks freed by one operation; see fs_result.again */
+#define FS_TRIM_MAX    4096u               /* blocks freed by one operation; see fs_result.again */
 
 struct fs_volume {
     uint64_t salt; /* of the hashes of names, so that nobody can make them collide; never changes */
-    uint32_t trim_max; /* in the place of FS_TRIM_MAX, 16 or more; or 0 */
+    uint32_t trim_max; /* in the place of FS_TRIM_MAX, 16 to WS_SCAN_MAX; or 0 */
     bool versioned;    /* changes are counted: VS4 of version.h */
 };
 

@@ -34,29 +34,53 @@ static enum err open_both(struct fs_call *call, struct renaming *r)
     return err;
 }
 
+/* Decodes into `scratch`, so that a walk holds one ancestor at a time. */
+static enum err parent_of(struct fs_call *call, struct arena *scratch, uint64_t *dir)
+{
+    struct object_version version;
+    struct inode inode;
+    enum err err = ws_get(call->ws, key_inode(*dir), &version);
+    if (err != OK)
+        return err;
+    arena_reset(scratch);
+    if (!version.present || inode_decode(scratch, *dir, version.value, &inode) != OK ||
+        !inode_is_dir(&inode))
+        return ERR_CORRUPT;
+    *dir = inode.parent;
+    return OK;
+}
+
 /* INVAL when `dir` is `moved` or lies below it: it would become its own ancestor. Parents that go
  * round in a ring never reach the root: an ancestor is remembered at each power of two, and met
  * again. */
-static enum err outside(struct fs_call *call, const struct inode *moved, const struct inode *dir)
+static enum err climb(struct fs_call *call, struct arena *scratch, const struct inode *moved,
+                      const struct inode *dir)
 {
     uint64_t at = dir->ino, parent = dir->parent, remembered = 0;
     for (uint64_t steps = 1; at != FS_ROOT_INO; steps++) {
-        struct inode above;
         if (at == moved->ino && !MUTANT(rename_loop)) {
             MARK(rename_into_itself);
             return ERR_INVAL;
         }
-        enum err err = inode_get(call, parent, ERR_CORRUPT, &above);
+        at = parent;
+        enum err err = parent_of(call, scratch, &parent);
         if (err != OK)
             return err;
-        if (!inode_is_dir(&above) || above.ino == remembered)
+        if (at == remembered)
             return ERR_CORRUPT;
-        at = above.ino;
-        parent = above.parent;
         if ((steps & (steps - 1)) == 0)
             remembered = at;
     }
     return moved->ino == FS_ROOT_INO ? ERR_INVAL : OK;
+}
+
+static enum err outside(struct fs_call *call, const struct inode *moved, const struct inode *dir)
+{
+    struct arena scratch;
+    arena_init(&scratch);
+    const enum err err = climb(call, &scratch, moved, dir);
+    arena_free(&scratch);
+    return err;
 }
 
 static enum err types_agree(const struct renaming *r)

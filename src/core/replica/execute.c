@@ -25,7 +25,7 @@
  *       not: a deletion may have to go first. Nor while it waits for a chunk server, which may be
  *       silent; its next attempt finds the pages in the reader's cache.
  *   R7  An operation gets the local store's objects while it runs, so it runs again only for pages.
- *       One that needs more after it has spent its budget (budget.h) ends with LIMIT.
+ *       One that needs more after it has spent its budget ends with LIMIT (txn/execution.h).
  *   R8  A batch is one commit. Where that needs more than fs_apply, it ends with NOTSUP.
  */
 #include "core/base/assert.h"
@@ -36,7 +36,6 @@
 #include "core/chunk/reader.h"
 #include "core/chunk/share.h"
 #include "core/fs/snapshots.h"
-#include "core/replica/budget.h"
 #include "core/replica/execute_private.h"
 #include "core/replica/growth.h"
 #include "core/replica/reconcile/take.h"
@@ -194,24 +193,11 @@ static enum fetch_outcome fetch_here(void *ctx, struct request *request)
     return fetch_needs(needy(request), request->replica->store, &request->read);
 }
 
-static bool needs_pages(const struct workspace *ws)
+/* R7 */
+static enum err supply(void *ctx, struct workspace *ws)
 {
-    for (uint32_t i = 0; i < ws->need_count; i++)
-        if (ws->needs[i].type == WS_NEED_PAGES)
-            return true;
-    return false;
-}
-
-/* R7. After a failure the needs stay, and `execution` meets the error again. */
-static bool supply(struct workspace *ws)
-{
-    struct request *request = OWNER(ws, struct request, ws);
-    struct store_read read = {.at = in_past(request) ? request->at : STAMP_MAX};
-    if (!budget_is_spent(request) && !needs_pages(ws) &&
-        fetch_needs(ws, request->replica->store, &read) == FETCH_DONE)
-        return true;
-    ws->supplier = NULL;
-    return false;
+    const struct request *request = ctx;
+    return fetch_at_hand(ws, request->replica->store, in_past(request) ? request->at : STAMP_MAX);
 }
 
 static void fetched(struct store_read *read)
@@ -272,8 +258,9 @@ static enum err apply_batch(struct request *first, const struct fs_volume *volum
     return err;
 }
 
-static enum err apply(struct request *request)
+static enum err apply(void *ctx, struct workspace *ws)
 {
+    struct request *request = ctx;
     struct replica *replica = request->replica;
     struct fs_volume volume = replica->volume;
     volume.trim_max = request->trim_max;
@@ -285,7 +272,7 @@ static enum err apply(struct request *request)
     if (replica->traces == TRACES_NONE || (in_past(request) && replica->traces != TRACES_READ))
         return apply_or_share(request, &volume);
     struct hlc clock = replica->clock;
-    struct apart apart = {.ws = &request->ws,
+    struct apart apart = {.ws = ws,
                           .volume = &replica->volume,
                           .order = store_last_stamp(replica->store).time + 1,
                           .now = hlc_next(&clock, replica->env->ops->wall_ns(replica->env)).time,
@@ -299,16 +286,16 @@ static enum err apply(struct request *request)
 static bool execution(struct request *request)
 {
     struct replica *replica = request->replica;
-    const bool supplied = !replica->rules || replica->rules->supplied;
+    struct ws_execution run = {.operation = apply,
+                               .supply = replica->asks ? NULL : supply,
+                               .ctx = request,
+                               .budget = request->budget};
     INVARIANT(!replica->alone || replica->alone == request); /* R6 */
     if (!request->awaited)
         request->began = store_last_stamp(replica->store);
     for (;;) {
-        request->ws.supplier = replica->asks || !supplied ? NULL : supply;
-        request->err = apply(request);
-        request->ws.supplier = NULL;
-        if (request->err == ERR_NEED && supplied && budget_is_spent(request)) {
-            request->err = ERR_LIMIT; /* R7 */
+        request->err = execution_run(&run, &request->ws);
+        if (run.has_failed) {
             request->stage = STAGE_END;
             return true;
         }

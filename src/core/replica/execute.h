@@ -74,7 +74,6 @@ struct replica_rules {
     enum err (*apply)(void *ctx, struct request *request);
     void (*committed)(void *ctx, struct request *request); /* what it wrote is in the log */
     void *ctx;
-    bool supplied; /* `apply` gets the store's objects while it runs, as fs_apply does */
 };
 /* They outlive it. */
 void replica_set_rules(struct replica *replica, const struct replica_rules *rules);

@@ -146,6 +146,16 @@ enum fetch_outcome fetch_needs(struct workspace *ws, struct store *store, struct
     return FETCH_DONE;
 }
 
+enum err fetch_at_hand(struct workspace *ws, struct store *store, struct stamp at)
+{
+    struct store_read read = {.at = at};
+    for (uint32_t i = 0; i < ws->need_count; i++)
+        if (ws->needs[i].type == WS_NEED_PAGES)
+            return ERR_NEED;
+    fetch_needs(ws, store, &read);
+    return read.err;
+}
+
 /* --- validation --- */
 
 static bool object_unchanged(void *ctx, const struct object_key *key, struct stamp stamp)

@@ -20,6 +20,8 @@ enum fetch_outcome {
  * must be set; the workspace must not be touched until it ran. */
 enum fetch_outcome fetch_needs(struct workspace *ws, struct store *store, struct store_read *read);
 void fetch_pages_arrived(struct workspace *ws, const struct store_read *read);
+/* As `supply` of struct ws_execution: objects and ranges are at hand, and pages are not. */
+enum err fetch_at_hand(struct workspace *ws, struct store *store, struct stamp at);
 
 /* True when every version and every range that was read is still the newest in the store. */
 bool fetch_still_valid(struct workspace *ws, struct store *store);

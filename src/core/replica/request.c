@@ -8,6 +8,7 @@
 
 #include "core/base/assert.h"
 #include "core/chunk/share.h"
+#include "core/replica/budget.h"
 
 static void clear(struct request *request, size_t from)
 {
@@ -21,6 +22,7 @@ void request_begin(struct request *request)
         ws_init(&request->ws);
     request->ready = true;
     clear(request, 0);
+    request->budget = BUDGET_OF_REQUEST;
 }
 
 void request_again(struct request *request)
@@ -50,6 +52,11 @@ void request_abandon(struct request *request)
     chunk_share_free(request->share);
     request->share = NULL;
     request_free(request);
+}
+
+bool request_overran(const struct request *request)
+{
+    return request->err == ERR_LIMIT && budget_is_spent(request->budget, &request->ws);
 }
 
 void request_push(struct request *request, void *owner, void (*done)(struct request *request))

@@ -13,6 +13,7 @@
 #include "core/metrics/waits.h"
 #include "core/replica/starved.h"
 #include "core/store/store.h"
+#include "core/txn/execution.h"
 
 struct chunk_direct;
 struct chunk_share;
@@ -74,6 +75,8 @@ struct request {
     struct edition *edition; /* what an open file sees, client/transaction/editions.h; or NULL */
     bool by_name;            /* but the request does not come through an open file */
     uint8_t misses;          /* how often client/moment.c has asked for its state again */
+    struct budget budget;    /* request_begin sets BUDGET_OF_REQUEST (budget.h) */
+    uint32_t trim_max;       /* as that of fs_volume. It shrinks if the file has many extents */
     struct waited waited;    /* out; grows while it is executed, as often as that is */
     /* out */
     enum err err;
@@ -98,14 +101,13 @@ struct request {
     struct starving starving;
     struct stamp began; /* what was committed last when the attempt began */
     uint32_t attempts;  /* how often it lost against another */
-    uint32_t trim_max;  /* as that of fs_volume: its file has many extents */
     uint8_t stage;      /* enum stage in execute.c */
     bool awaited;       /* something else may have run since the first answer to this attempt */
     bool entered;       /* a call into the store that may answer at once is under way */
     bool (*is_locked)(void *request, uint64_t ino); /* in: as that of struct apart; or NULL */
     struct chunk_share *share;                      /* of an attempt at such a copy; else NULL */
 
-    /* All above is zero after request_begin; what follows stays as it is. */
+    /* All above but `budget` is zero after request_begin; what follows stays as it is. */
     void (*done)(struct request *request); /* in: runs once, unless the call answered true */
     void *ctx;                             /* in */
     struct request_layer layers[REQUEST_LAYERS];
@@ -126,6 +128,9 @@ void request_end(struct request *request);
 void request_free(struct request *request);
 /* request_free, also of a request that was under way when whoever executed it was abandoned. */
 void request_abandon(struct request *request);
+
+/* Has it ended with LIMIT because of its budget? */
+bool request_overran(const struct request *request);
 
 /* From now on `done` runs at the end, in place of the one that the layer above has set. */
 void request_push(struct request *request, void *owner, void (*done)(struct request *request));

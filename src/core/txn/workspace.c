@@ -244,11 +244,10 @@ void ws_want(struct workspace *ws, struct object_key key)
 enum err ws_get(struct workspace *ws, struct object_key key, struct object_version *version)
 {
     struct ws_object *object = ws_object_at(ws, key);
-    if (!ws_object_known(object)) {
+    while (!ws_object_known(object)) {
         need_object(ws, object);
-        if (!ws->supplier || !ws->supplier(ws))
+        if (!ws_meet_needs(ws))
             return ERR_NEED;
-        INVARIANT(ws_object_known(object));
     }
     if (object->supplied && (!object->write || object->block))
         object->read = true;
@@ -323,10 +322,8 @@ enum err ws_get_page(struct workspace *ws, struct object_key key, uint32_t page,
                      const uint8_t **data)
 {
     enum err err = held_page(ws, key, page, data);
-    if (err != ERR_NEED || !ws->supplier || !ws->supplier(ws))
-        return err;
-    err = held_page(ws, key, page, data);
-    INVARIANT(err == OK);
+    while (err == ERR_NEED && ws_meet_needs(ws))
+        err = held_page(ws, key, page, data);
     return err;
 }
 

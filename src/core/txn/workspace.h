@@ -5,8 +5,8 @@
  * A workspace answers reads from what it holds, remembers what was read and at which version (the
  * read set), and collects what would change (the write set). It never fetches: a read of
  * something it does not hold is noted as a need and answers ERR_NEED; the owner supplies all
- * noted needs and runs the operation again. It reads its own writes. An owner that has the objects
- * at hand may supply them during the read instead (`supplier`).
+ * noted needs and runs the operation again. It reads its own writes. Within an execution
+ * (execution.h), objects that are at hand are supplied during the read instead.
  *
  * Law
  *   W1  An operation sees each object at one version, the one first supplied, overlaid with the
@@ -26,6 +26,7 @@
 #include "core/base/err.h"
 #include "core/store/write_set.h"
 
+struct ws_execution;
 struct ws_object; /* private */
 
 enum ws_need_type {
@@ -66,8 +67,7 @@ struct workspace {
     struct ws_write *writes;        /* private list, newest first */
     uint64_t serial;
     uint64_t bytes; /* payload bytes in the write set (a page counts in full), for limits */
-    /* Or NULL. Before a read answers NEED; true: all needs are met. On false it unsets itself. */
-    bool (*supplier)(struct workspace *ws);
+    struct ws_execution *execution; /* under way in it; or NULL */
 };
 
 /* How many pages a block's mask names. */

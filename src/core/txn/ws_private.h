@@ -73,5 +73,7 @@ bool ws_object_known(const struct ws_object *object);
 void ws_object_view(const struct ws_object *object, struct object_version *version);
 
 struct ws_need *ws_note_need(struct workspace *ws);
+/* execution.c. True: the read that has noted a need tries again. False: it answers NEED. */
+bool ws_meet_needs(struct workspace *ws);
 
 #endif

@@ -154,7 +154,7 @@ static enum err gather_base(struct workspace *ws, const struct ws_need *range, s
             rest.from = at;
             rest.limit = range->limit - g->count;
             need_scan(ws, &rest);
-            if (ws->supplier && ws->supplier(ws))
+            if (ws_meet_needs(ws))
                 continue;
             return ERR_NEED;
         }

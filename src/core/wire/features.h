@@ -31,13 +31,14 @@ enum wire_scope {
 };
 
 /* X(name, version, scope, refusal). The refusal continues "an older version, which". */
-#define WIRE_FEATURES(X)                                                             \
-    X(BASE, WIRE_OLDEST, PEER, "is not supported")                                   \
-    X(INHERITED_LEASES, 7, PEER, "does not report the leases that it has inherited") \
-    X(BARRIERS, 7, PEER, "cannot flush its clients for another site")                \
-    X(FLUSH_LIVES, 7, PEER, "does not say which request a flush answers")            \
-    X(PROGRAMS, 7, PEER, "does not protect running programs")                        \
-    X(COPIED_VERSIONS, 7, PEER, "omits old versions from a state transfer")          \
+#define WIRE_FEATURES(X)                                                               \
+    X(BASE, WIRE_OLDEST, PEER, "is not supported")                                     \
+    X(INHERITED_LEASES, 7, PEER, "does not report the leases that it has inherited")   \
+    X(BARRIERS, 7, PEER, "cannot flush its clients for another site")                  \
+    X(FLUSH_LIVES, 7, PEER, "does not say which request a flush answers")              \
+    X(PROGRAMS, 7, PEER, "does not protect running programs")                          \
+    X(COPIED_VERSIONS, 7, PEER, "omits old versions from a state transfer")            \
+    X(BUDGETED_BATCHES, 7, REPLICAS, "executes the requests of PBFT without a budget") \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

@@ -6,6 +6,7 @@
 #include "sim/cluster/cluster_bulk.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "core/contract/traits.h"
 #include "core/fs/inode.h"
@@ -204,9 +205,61 @@ static void work(struct bulk *b)
     rest(b);
 }
 
+static void rename_in(struct bulk *b, uint64_t from, const char *name, uint64_t to)
+{
+    perform(b, (struct fs_op){.code = FS_RENAME,
+                              .ino = from,
+                              .name = bytes_from(name),
+                              .ino2 = to,
+                              .name2 = bytes_from(name)});
+}
+
+/* The tree grows at its top, where no call has ancestors to read. Its names alternate. */
+static void work_deep(struct bulk *b, uint32_t depth)
+{
+    static const char *const names[] = {"even", "odd"};
+    uint64_t *dirs = zarray(depth + 1, sizeof *dirs); /* from the bottom */
+    for (uint32_t i = 0; i < depth; i++) {
+        dirs[i] = make_directory(b, FS_ROOT_INO, names[i % 2]);
+        if (i > 0)
+            rename_in(b, FS_ROOT_INO, names[(i - 1) % 2], dirs[i]);
+    }
+    dirs[depth] = FS_ROOT_INO;
+    make_directory(b, FS_ROOT_INO, "moved");
+    partition(b, true);
+    rename_in(b, FS_ROOT_INO, "moved", dirs[0]);
+    partition(b, false);
+    expect_entries(b, dirs[0], 1);
+    remove_directory(b, dirs[0], "moved", 0);
+    for (uint32_t i = depth; i > 0; i--) {
+        if (i > 1)
+            rename_in(b, dirs[i - 1], names[i % 2], FS_ROOT_INO);
+        remove_directory(b, FS_ROOT_INO, names[(i - 1) % 2], 0);
+    }
+    rest(b);
+    free(dirs);
+}
+
+static void work_huge(struct bulk *b, uint64_t blocks)
+{
+    struct fs_op name = {
+        .code = FS_MKNOD, .ino = FS_ROOT_INO, .name = bytes_from("huge"), .mode = FS_REG | 0644};
+    const uint64_t ino = perform(b, name)->attr.ino;
+    struct fs_op write = {.code = FS_WRITE, .ino = ino, .value = bytes_from("x")};
+    for (; write.offset / (uint64_t)BLOCK_SIZE < blocks; write.offset += (uint64_t)BLOCK_SIZE)
+        perform(b, write);
+    perform(b, (struct fs_op){.code = FS_SETATTR, .ino = ino, .set = FS_SET_SIZE});
+    name.code = FS_UNLINK;
+    perform(b, name);
+    rest(b);
+}
+
 bool bulk_run(struct cluster *cluster)
 {
-    const uint64_t files = scenario_option_number(cluster_run(cluster)->scenario, "bulk-files", 0);
+    const struct scenario *scenario = cluster_run(cluster)->scenario;
+    const uint64_t files = scenario_option_number(scenario, "bulk-files", 0);
+    const uint64_t depth = scenario_option_number(scenario, "bulk-depth", 0);
+    const uint64_t blocks = scenario_option_number(scenario, "bulk-blocks", 0);
     if (!files)
         return true;
     struct bulk b = {.cluster = cluster, .files = (uint32_t)files};
@@ -215,6 +268,10 @@ bool bulk_run(struct cluster *cluster)
     sim_charge_work(cluster_run(cluster)->sim, WORK_NS);
     request_begin(&b.request);
     work(&b);
+    if (depth)
+        work_deep(&b, (uint32_t)depth);
+    if (blocks)
+        work_huge(&b, blocks);
     request_abandon(&b.request);
     return !is_broken(&b);
 }

@@ -4,7 +4,11 @@
  * all, creates as many in one transaction, and removes everything. It moves and removes while it is
  * partitioned, if the contract lets it work then. Another client checks each result.
  *
- * Option  bulk-files  so many; 0: there is no such program
+ * It can also move a directory to the bottom of a deep tree, and truncate a huge file.
+ *
+ * Options  bulk-files   so many; 0: there is no such program
+ *          bulk-depth   of the deep tree; 0: there is none
+ *          bulk-blocks  of the huge file; 0: there is none
  */
 #ifndef PACTFS_SIM_CLUSTER_BULK_H
 #define PACTFS_SIM_CLUSTER_BULK_H

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "core/fs/check.h"
+#include "core/txn/execution.h"
 
 /* --- the objects --- */
 
@@ -258,11 +259,33 @@ enum err fixture_apply(struct fixture *f, struct fs_op *op)
     return err;
 }
 
+struct running {
+    struct fixture *f;
+    enum err (*run)(void *ctx, struct workspace *ws);
+    void *ctx;
+};
+
+static enum err operate(void *ctx, struct workspace *ws)
+{
+    const struct running *running = ctx;
+    running->f->rounds++;
+    return running->run(running->ctx, ws);
+}
+
+static enum err supply_at_hand(void *ctx, struct workspace *ws)
+{
+    struct fixture *f = ((const struct running *)ctx)->f;
+    return f->at_hand ? f->at_hand(f, ws) : ERR_NEED;
+}
+
 enum err fixture_run(struct fixture *f, enum err (*run)(void *ctx, struct workspace *ws), void *ctx)
 {
     enum err err;
+    struct running running = {f, run, ctx};
+    struct ws_execution execution = {
+        .operation = operate, .supply = supply_at_hand, .ctx = &running};
     ws_reset(&f->ws);
-    for (f->rounds = 1; (err = run(ctx, &f->ws)) == ERR_NEED; f->rounds++) {
+    for (f->rounds = 0; (err = execution_run(&execution, &f->ws)) == ERR_NEED;) {
         assert_true(f->rounds < 4000);
         assert_null(f->ws.writes);
         supply(f);

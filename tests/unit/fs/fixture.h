@@ -30,6 +30,8 @@ struct fixture {
     uint64_t next_ino; /* what the next new inode gets */
     uint64_t stamps, trace;
     uint32_t rounds, most_rounds; /* runs of the last operation; most of any but renames */
+    /* For fixture_run: as `supply` of struct ws_execution, with the fixture. Or NULL. */
+    enum err (*at_hand)(struct fixture *f, struct workspace *ws);
     bool stingy;                  /* supplies only the first need each time */
 };
 

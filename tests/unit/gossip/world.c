@@ -32,16 +32,16 @@ static uint64_t wall(void *ctx)
     return r->w->now;
 }
 
-static bool at_hand(void *ctx, struct workspace *ws)
+static enum err at_hand(struct fixture *f, struct workspace *ws)
 {
-    struct replica *r = ctx;
+    struct replica *r = OWNER(f, struct replica, volume);
     if (draw(r->w, 1000) == 0)
-        return false; /* it takes a while */
+        return ERR_NEED; /* it takes a while */
     struct workspace copy = *ws;
     fixture_supply(&r->volume, &copy);
     r->supplied += copy.object_count - ws->object_count + ws->need_count;
     *ws = copy;
-    return true;
+    return OK;
 }
 
 /* --- through the workspace of the volume --- */
@@ -94,7 +94,6 @@ void replica_restart(struct replica *r)
                                       .judges = r->w->judges,
                                       .random = chance_number,
                                       .wall_ns = wall,
-                                      .at_hand = at_hand,
                                       .ctx = r};
     struct doing doing = {.r = r, .what = LOAD};
     struct journal_status status = {0};
@@ -102,6 +101,7 @@ void replica_restart(struct replica *r)
         journal_status(r->journal, &status);
     r->earlier_anew += status.fates[APART_ANEW];
     journal_free(r->journal);
+    r->volume.at_hand = at_hand;
     r->journal = journal_new(&options);
     assert_int_equal(carry_out(&doing), OK);
     replica_settle(r);

@@ -178,7 +178,7 @@ static void trees_are_removed_in_bounded_batches(void **state)
     const uint64_t names = count_names(&r.f);
     replica_status(r.f.replica, &before);
     assert_int_equal(send_changes(&r.f, r.changes, TREES, &r.request), ERR_LIMIT);
-    assert_false(budget_is_spent(&r.request));
+    assert_false(request_overran(&r.request));
     assert_int_equal(count_names(&r.f), names);
     for (uint32_t i = 0; i < TREES; i++) {
         request_end(&r.request);

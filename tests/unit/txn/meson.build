@@ -1,4 +1,5 @@
 test('workspace', executable('workspace_test', 'workspace_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
+test('execution', executable('execution_test', 'execution_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
 test('two_phase', executable('two_phase_test', 'two_phase_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
 test('timestamp', executable('timestamp_test', 'timestamp_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
 test('commit', executable('commit_test', 'commit_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])

@@ -32,10 +32,16 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/base/mutants_strong.h"
+#include "core/client/cache/logged_pages.h"
 #include "core/client/remote_private.h"
 #include "core/fs/dir.h"
 #include "core/fs/snapshots.h"
 #include "core/wire/features.h"
+
+/* The budget of an operation on the cache. Changes get less, because replicas make many of them in
+ * one request. */
+#define CACHED_MIB     16u
+#define CHANGE_OBJECTS 2048u
 
 #define CACHE_BYTES    (32u << 20) /* without a memory budget */
 #define HOLES_OR_ZEROS 18u /* FALLOC_FL_PUNCH_HOLE, FALLOC_FL_ZERO_RANGE: others write no block */
@@ -73,14 +79,34 @@ uint64_t leases_keep_ns(const struct remote *remote, uint64_t now)
     return now < remote->leases.until && !remote->options.leased ? remote->leases.until - now : 0;
 }
 
-/* NEED: the cache lacks something. */
+static enum err operate(void *ctx, struct workspace *ws)
+{
+    const struct cached_call *call = ctx;
+    return call->operation(ws, &call->leases->volume, call->op, call->result);
+}
+
+static enum err supply(void *ctx, struct workspace *ws)
+{
+    const struct cached_call *call = ctx;
+    if (call->writer && logged_pages_lack(call->writer, ws))
+        return ERR_NEED;
+    return cache_give(&call->leases->cache, ws) ? OK : ERR_NEED;
+}
+
+enum err leases_run(struct cached_call *call, struct workspace *ws)
+{
+    struct ws_execution run = {.operation = operate,
+                               .supply = supply,
+                               .ctx = call,
+                               .budget = {CACHED_MIB, call->writer ? CHANGE_OBJECTS : 0}};
+    const enum err err = execution_run(&run, ws);
+    return run.has_failed ? ERR_NEED : err;
+}
+
 enum err leases_apply(struct leases *leases, struct workspace *ws, const struct fs_op *op,
                       struct fs_result *result)
 {
-    enum err err = fs_apply(ws, &leases->volume, op, result);
-    while (err == ERR_NEED && cache_give(&leases->cache, ws))
-        err = fs_apply(ws, &leases->volume, op, result);
-    return err;
+    return leases_run(&(struct cached_call){leases, fs_apply, op, result, NULL}, ws);
 }
 
 bool leases_cannot_tell(const struct remote *remote, enum err err)
@@ -648,6 +674,7 @@ void leases_init(struct remote *remote)
 {
     cache_init(&remote->leases.cache, CACHE_BYTES);
     ws_init(&remote->leases.ws);
+    remote->leases.volume.trim_max = CHANGE_OBJECTS / 2;
 }
 
 void remote_use_memory(struct remote *remote, struct memory_budget *budget)

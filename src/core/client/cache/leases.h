@@ -107,7 +107,18 @@ void leases_tick(struct remote *remote, uint64_t now);
 
 /* Some that was answered has been made: recalls may be answered. */
 void leases_followed(struct remote *remote);
-/* As fs_apply, over what the cache has; NEED: it lacks something. */
+
+struct cached_call {
+    struct leases *leases;
+    enum err (*operation)(struct workspace *ws, const struct fs_volume *volume,
+                          const struct fs_op *op, struct fs_result *result); /* as fs_apply */
+    const struct fs_op *op;
+    struct fs_result *result;
+    const struct remote *writer; /* which would write it back (D10 of write_back.c); or NULL */
+};
+/* Runs it over what the cache has. NEED: that lacks something, or the call exceeds its budget. */
+enum err leases_run(struct cached_call *call, struct workspace *ws);
+/* The same for fs_apply of an operation that is not written back. */
 enum err leases_apply(struct leases *leases, struct workspace *ws, const struct fs_op *op,
                       struct fs_result *result);
 

@@ -13,21 +13,28 @@ static bool may_answer(const struct remote *remote)
     return remote_is_promised(remote) && !remote->leases.unsure && !remote->leases.stray_count;
 }
 
+/* result->attr.ino: where the name leads, or 0. That inode is not read. */
+static enum err find_name(struct workspace *ws, const struct fs_volume *volume,
+                          const struct fs_op *lookup, struct fs_result *result)
+{
+    struct fs_call call = {ws, volume, lookup, result, false};
+    struct place place;
+    const enum err err = place_open(&call, lookup->ino, lookup->name, &place);
+    if (err == OK)
+        result->attr.ino = place.entry ? place.entry->ino : 0;
+    return err;
+}
+
 bool remote_cached_name(struct remote *remote, const struct fs_op *lookup, uint64_t *ino)
 {
     struct leases *leases = &remote->leases;
     struct fs_result result;
-    struct fs_call call = {&leases->ws, &leases->volume, lookup, &result, false};
-    struct inode dir;
-    struct dir_bucket bucket;
-    struct place place = {.dir = &dir, .bucket = &bucket};
     if (!may_answer(remote) || name_is_dot(lookup->name) || name_is_up(lookup->name))
         return false;
-    enum err err = place_open(&call, lookup->ino, lookup->name, &place);
-    while (err == ERR_NEED && cache_give(&leases->cache, &leases->ws))
-        err = place_open(&call, lookup->ino, lookup->name, &place);
+    struct cached_call call = {leases, find_name, lookup, &result, NULL};
+    enum err err = leases_run(&call, &leases->ws);
     if (err == OK)
-        *ino = place.entry ? place.entry->ino : 0;
+        *ino = result.attr.ino;
     ws_reset(&leases->ws);
     return err == OK;
 }

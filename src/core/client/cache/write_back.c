@@ -28,6 +28,7 @@
  *       behind it then, so only its own program waits for a slow chunk server or S3 store.
  *   D11 So does one that may exceed a quota: its account is near the quota, or it would bring the
  *       unsent bytes beyond DIRTY_MOST by moving a file to another account (replica/quota_use.c).
+ *   D12 So does one that reads more objects than its budget allows (leases.c).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -406,17 +407,6 @@ int64_t write_back_time(struct remote *remote)
     return remote->write_back.time;
 }
 
-/* As leases_apply, but for D10. */
-static enum err apply(struct remote *remote, struct request *request, const struct fs_op *op)
-{
-    struct leases *leases = &remote->leases;
-    struct workspace *ws = &request->ws;
-    enum err err = fs_apply(ws, &leases->volume, op, &request->result);
-    while (err == ERR_NEED && !logged_pages_lack(remote, ws) && cache_give(&leases->cache, ws))
-        err = fs_apply(ws, &leases->volume, op, &request->result);
-    return err;
-}
-
 bool write_back_answer(struct remote *remote, struct request *request)
 {
     struct leases *leases = &remote->leases;
@@ -432,7 +422,8 @@ bool write_back_answer(struct remote *remote, struct request *request)
     if (op.now == 0)
         op.now = write_back_time(remote);
     op.new_ino = check.made = fs_takes_number(&op) ? numbers->next : 0;
-    enum err err = apply(remote, request, &op);
+    struct cached_call call = {leases, fs_apply, &op, &request->result, remote};
+    enum err err = leases_run(&call, &request->ws);
     if (err == OK)
         ws_each_object(&request->ws, true, check_written, &check);
     if (err == OK && check.good && (remote->space.near_quota || may_move_pages(&op)))

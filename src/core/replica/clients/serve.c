@@ -565,16 +565,16 @@ static struct stamp leader_need(struct call *call)
 static void tell_overrun(const struct call *call)
 {
     const struct request *request = &call->request;
-    if (request->err != ERR_LIMIT || !budget_is_spent(request))
+    const struct clients *c = call->clients;
+    char machine[RM_MACHINE_NAME] = "";
+    if (!request_overran(request))
         return;
-    const struct session *session = session_find(call->clients, call->session);
+    if (c->machine && call->kind != CALL_OWN)
+        c->machine(c->served_ctx, call->from, machine);
     const bool reintegrates =
         request->op.code == FS_WRITE && (request->op.flags & FS_WRITE_CHANGES);
-    tell(call->clients->group,
-         "a request (%s) of the client '%s' needs over %u MiB, and is refused",
-         reintegrates ? "reintegration" : fs_code_name(request->op.code),
-         session && session->footprint.machine[0] ? session->footprint.machine : "unknown",
-         BUDGET_MIB);
+    tell(c->group, BUDGET_REFUSAL, reintegrates ? "reintegration" : fs_code_name(request->op.code),
+         machine[0] ? machine : "unknown");
 }
 
 void call_executed(struct call *call)

@@ -375,28 +375,67 @@ static void leave_traces(struct transaction *t, const struct request *request)
                    &request->result);
 }
 
-/* fs_apply, and what the scheduler says of what it needs, or wrote. */
+/* An operation of a transaction, and what the scheduler says of what it needs, or wrote. */
+struct attempt {
+    struct transaction *t;
+    struct request *request;
+    enum schedule_answer answer;
+};
+
+static struct stamp state_of_needs(struct transaction *t)
+{
+    return snapshot(t, t->spilled && ws_narrow_needs(&t->ws, is_own, t));
+}
+
+static enum err supply(void *ctx, struct workspace *ws)
+{
+    struct attempt *a = ctx;
+    if (a->answer == SCHEDULE_GO)
+        a->answer = schedule_reads(a->t, &a->request->op);
+    if (a->answer != SCHEDULE_GO)
+        return ERR_NEED;
+    return fetch_at_hand(ws, a->t->clients->store, state_of_needs(a->t));
+}
+
+static enum err operate(void *ctx, struct workspace *ws)
+{
+    struct attempt *a = ctx;
+    struct request *request = a->request;
+    const struct clients *c = a->t->clients;
+    const uint64_t mark = ws_mark(ws);
+    request->err = fs_apply(ws, replica_volume(c->replica), &request->op, &request->result);
+    if (request->err == OK)
+        leave_traces(a->t, request);
+    if (request->err == OK && c->replay)
+        request->err = c->replay->note(a->t, request);
+    if (request->err == OK && a->answer == SCHEDULE_GO)
+        a->answer = schedule_writes(a->t, mark);
+    return request->err;
+}
+
+/* T6 */
+static struct budget budget_left(const struct transaction *t)
+{
+    const uint64_t others = t->clients->transactions.bytes - t->bytes;
+    const uint64_t most = t->clients->transaction_bytes;
+    return (struct budget){.mib = (uint32_t)((others < most ? most - others : 0) >> 20) + 1};
+}
+
 static enum schedule_answer attempt(struct transaction *t, struct request *request)
 {
-    const struct fs_volume *volume = replica_volume(t->clients->replica);
-    uint64_t mark = ws_mark(&t->ws);
-    enum schedule_answer answer = SCHEDULE_GO;
-    request->err = fs_apply(&t->ws, volume, &request->op, &request->result);
-    if (request->err == OK)
-        leave_traces(t, request);
-    if (request->err == OK && t->clients->replay)
-        request->err = t->clients->replay->note(t, request);
-    if (request->err == OK)
-        answer = schedule_writes(t, mark);
-    else if (request->err == ERR_NEED)
-        answer = schedule_reads(t, &request->op);
-    if (answer == SCHEDULE_GO)
-        return answer;
+    struct attempt a = {t, request, SCHEDULE_GO};
+    struct ws_execution run = {
+        .operation = operate, .supply = supply, .ctx = &a, .budget = budget_left(t)};
+    const uint64_t mark = ws_mark(&t->ws);
+    request->err = execution_run(&run, &t->ws);
+    if (a.answer == SCHEDULE_GO && !run.has_failed)
+        return a.answer;
     ws_rollback(&t->ws, mark);
     ws_clear_needs(&t->ws);
-    t->waits = answer == SCHEDULE_WAIT;
-    request->err = t->broken;
-    return answer;
+    t->waits = a.answer == SCHEDULE_WAIT;
+    if (a.answer != SCHEDULE_GO)
+        request->err = t->broken;
+    return a.answer;
 }
 
 /* True: it has been carried out. */
@@ -414,7 +453,7 @@ static bool apply(struct transaction *t, struct request *request)
             continue; /* it sees what it wrote */
         if (request->err != ERR_NEED)
             return true;
-        t->read.at = snapshot(t, t->spilled && ws_narrow_needs(&t->ws, is_own, t));
+        t->read.at = state_of_needs(t);
         t->read.done = read_done;
         fetched = fetch_needs(&t->ws, c->store, &t->read);
     }

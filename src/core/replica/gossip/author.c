@@ -41,7 +41,7 @@ enum err draw_number(struct journal *j, struct workspace *ws, uint64_t *number)
         }
         *number = APART_INO | j->lane * LANE | j->lane_at;
         j->lane_at += NUMBERS;
-        enum err err = look(j, ws, key_inode(*number), &version);
+        enum err err = ws_get(ws, key_inode(*number), &version);
         if (err != OK || !version.present)
             return err;
         j->lane_at = 0;
@@ -53,19 +53,15 @@ enum err draw_number(struct journal *j, struct workspace *ws, uint64_t *number)
 static enum err run(struct journal *j, struct workspace *ws, const struct fs_op *op,
                     struct fs_result *result)
 {
-    enum err err;
-    while ((err = fs_apply(ws, j->options.volume, op, result)) == ERR_NEED && j->options.at_hand &&
-           j->options.at_hand(j->options.ctx, ws))
-        continue;
-    return err;
+    return fs_apply(ws, j->options.volume, op, result);
 }
 
 /* What is there in the place of an inode that is no more. */
-static enum err find_again(struct journal *j, struct workspace *ws, uint64_t *ino, bool *found)
+static enum err find_again(struct workspace *ws, uint64_t *ino, bool *found)
 {
     struct object_version version;
     struct trace alias;
-    enum err err = *ino ? look(j, ws, trace_key(*ino, TRACE_ALIAS), &version) : OK;
+    enum err err = *ino ? ws_get(ws, trace_key(*ino, TRACE_ALIAS), &version) : OK;
     if (err != OK || !*ino || !version.present)
         return err;
     err = trace_decode(version.value, &alias);
@@ -83,9 +79,9 @@ static enum err run_known(struct journal *j, struct workspace *ws, struct fs_op 
     enum err err = run(j, ws, op, result);
     for (uint32_t i = 0; err == ERR_STALE && i < 16; i++) {
         bool found = false;
-        err = find_again(j, ws, &op->ino, &found);
+        err = find_again(ws, &op->ino, &found);
         if (err == OK)
-            err = find_again(j, ws, &op->ino2, &found);
+            err = find_again(ws, &op->ino2, &found);
         if (err != OK || !found)
             return err ? err : ERR_STALE;
         j->deviated = true;
@@ -96,13 +92,12 @@ static enum err run_known(struct journal *j, struct workspace *ws, struct fs_op 
 
 /* Of the blocks of a file from the first on: where a cut begins that takes few of them, the last
  * ones. Holes may be of any length. *from: the first, when that takes few, too. */
-static enum err find_cut(struct journal *j, struct workspace *ws, struct ws_range range,
-                         uint64_t *from)
+static enum err find_cut(struct workspace *ws, struct ws_range range, uint64_t *from)
 {
     struct ws_scan scan;
     *from = range.from;
     for (;;) {
-        enum err err = look_range(j, ws, &range, &scan);
+        enum err err = ws_scan(ws, &range, &scan);
         if (err != OK)
             return err;
         if (!scan.more)
@@ -117,7 +112,7 @@ static enum err find_cut(struct journal *j, struct workspace *ws, struct ws_rang
 }
 
 /* A file with much in it is cut in steps, from its end. */
-static enum err shorten(struct journal *j, struct workspace *ws, struct fs_op *op, bool *again)
+static enum err shorten(struct workspace *ws, struct fs_op *op, bool *again)
 {
     bool opens = op->code == FS_OPEN;
     struct object_version version;
@@ -125,13 +120,13 @@ static enum err shorten(struct journal *j, struct workspace *ws, struct fs_op *o
     if (!opens && !(op->code == FS_SETATTR && (op->set & FS_SET_SIZE)))
         return OK;
     uint64_t size = opens ? 0 : op->attr.size, first = size / BLOCK_SIZE, from;
-    enum err err = look(j, ws, key_inode(op->ino), &version);
+    enum err err = ws_get(ws, key_inode(op->ino), &version);
     if (err != OK || !version.present ||
         inode_decode(&ws->arena, op->ino, version.value, &inode) != OK ||
         inode.size <= size + CUT_BLOCKS * BLOCK_SIZE)
         return err;
     struct object_key key = key_block(op->ino, first);
-    err = find_cut(j, ws,
+    err = find_cut(ws,
                    (struct ws_range){.kind = key.kind,
                                      .ino = key.ino,
                                      .from = first,
@@ -318,7 +313,7 @@ static enum err has_omitted_change(struct journal *j, struct workspace *ws, uint
     for (size_t i = 0; o->clock.count && i < sizeof parts / sizeof *parts; i++) {
         struct object_version version;
         struct trace trace;
-        enum err err = look(j, ws, trace_key(ino, parts[i]), &version);
+        enum err err = ws_get(ws, trace_key(ino, parts[i]), &version);
         if (err != OK)
             return err;
         *yes |= version.present && trace_decode(version.value, &trace) == OK &&
@@ -371,18 +366,18 @@ enum err tell_head(struct workspace *ws, uint64_t ino, struct fs_result *result)
 
 /* Somebody has looked at a conflict. As replica/reconcile/take.c; and it is an update, so that all
  * replicas forget it. */
-static enum err may_forget(struct journal *j, struct workspace *ws, const struct fs_op *op)
+static enum err may_forget(struct workspace *ws, const struct fs_op *op)
 {
     struct object_version version;
     struct trace told;
     struct inode inode = {.uid = 0};
-    enum err err = look(j, ws, told_key(op), &version);
+    enum err err = ws_get(ws, told_key(op), &version);
     if (err != OK || !version.present)
         return err ? err : ERR_NOENT;
     err = trace_decode(version.value, &told);
     if (err != OK || op->cred.uid == 0 || trace_asked_by(told.asker, op->cred.uid))
         return err;
-    err = look(j, ws, key_inode(told.ino), &version);
+    err = ws_get(ws, key_inode(told.ino), &version);
     if (err != OK)
         return err;
     bool own = version.present && inode_decode(&ws->arena, told.ino, version.value, &inode) == OK &&
@@ -413,15 +408,15 @@ static bool is_refused(const struct fs_op *op)
 }
 
 /* It is the common ancestor of versions that have not been merged yet. */
-static enum err is_ancestor(struct journal *j, struct workspace *ws, uint64_t ino, bool *yes)
+static enum err is_ancestor(struct workspace *ws, uint64_t ino, bool *yes)
 {
     struct object_version version;
     struct trace trace = {0};
-    enum err err = look(j, ws, trace_key(ino, TRACE_KEPT_FOR), &version);
+    enum err err = ws_get(ws, trace_key(ino, TRACE_KEPT_FOR), &version);
     *yes = false;
     if (err != OK || !version.present || trace_decode(version.value, &trace) != OK)
         return err;
-    err = look(j, ws, trace_key(trace.ino, TRACE_CONTEST), &version);
+    err = ws_get(ws, trace_key(trace.ino, TRACE_CONTEST), &version);
     *yes = err == OK && version.present && trace_decode(version.value, &trace) == OK &&
            trace.ino == ino;
     return err;
@@ -436,18 +431,18 @@ static enum err reclaim(struct journal *j, struct workspace *ws, const struct fs
     *result = (struct fs_result){0};
     bool known =
         (j->count > LOOKED_MOST || journal_touches(j, op->ino)) && !MUTANT(lazy_reclaims_early);
-    enum err err = known ? OK : is_ancestor(j, ws, op->ino, &known);
+    enum err err = known ? OK : is_ancestor(ws, op->ino, &known);
     return known || err != OK ? err : run(j, ws, op, result);
 }
 
 /* LZ6: it was asked elsewhere, too, and has taken effect. */
-static enum err answer_again(struct journal *j, struct workspace *ws,
-                             const struct update_call *call, struct fs_result *result, bool *done)
+static enum err answer_again(struct workspace *ws, const struct update_call *call,
+                             struct fs_result *result, bool *done)
 {
     struct object_version version;
     struct called called;
     uint64_t serial;
-    enum err err = look(j, ws, called_key(call), &version), was = OK;
+    enum err err = ws_get(ws, called_key(call), &version), was = OK;
     if (err != OK || !called_before(&version, call, &called))
         return err;
     *done = true;
@@ -465,7 +460,7 @@ static enum err forget(struct journal *j, struct workspace *ws, const struct fs_
     change.op.flags = 0; /* nobody asks for LZ9 */
     enum err err = plan_begin(j, ws);
     if (err == OK)
-        err = may_forget(j, ws, op);
+        err = may_forget(ws, op);
     if (err != OK)
         return err;
     change.when = (struct stamp){journal_when(j), j->author};
@@ -553,7 +548,7 @@ static enum err take_number(struct journal *j, struct workspace *ws, uint64_t *n
     struct object_version version;
     if (*number < APART_INO)
         return draw_number(j, ws, number);
-    enum err err = look(j, ws, key_inode(*number), &version);
+    enum err err = ws_get(ws, key_inode(*number), &version);
     return err == OK && version.present ? ERR_EXIST : err;
 }
 
@@ -587,7 +582,7 @@ static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op
     op->flags &= ~(copy | salvaged);
     level_take(j, op);
     if (op->code == FS_WRITE && !(op->flags & FS_WRITE_APPEND) &&
-        undo_want(j, ws, op->ino, (struct apart_piece){op->offset, op->value}))
+        undo_want(ws, op->ino, (struct apart_piece){op->offset, op->value}))
         return ERR_NEED;
     enum err err = plan_begin(j, ws);
     if (err == OK)
@@ -595,7 +590,7 @@ static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op
     if (err == OK && fs_takes_number(op))
         err = take_number(j, ws, &op->new_ino);
     if (err == OK)
-        err = shorten(j, ws, op, &again);
+        err = shorten(ws, op, &again);
     uint64_t mark = ws_mark(ws);
     if (err == OK)
         err = run_known(j, ws, op, result);
@@ -612,7 +607,7 @@ static enum err change(struct journal *j, struct workspace *ws, struct fs_op *op
     if (err == OK)
         err = make_known(j, ws, &change, again ? NULL : call, result);
     j->deviated |= err == OK && written_checksum(ws) != foreseen;
-    return err == OK ? describe_token(j, ws, op, result) : err;
+    return err == OK ? describe_token(ws, op, result) : err;
 }
 
 /* A transaction commits: nothing that it has read is another now, and so everybody can do anew what
@@ -678,13 +673,13 @@ static enum err apply(struct journal *j, struct workspace *ws, const struct fs_o
     if (fs_only_reads(&op)) {
         fs_forget_atime(&op);
         err = run_known(j, ws, &op, result);
-        return err == OK ? describe_token(j, ws, &op, result) : err;
+        return err == OK ? describe_token(ws, &op, result) : err;
     }
     if (op.code == FS_RECLAIM)
         return reclaim(j, ws, &op, result);
     if (op.code == FS_FORMAT)
         return run(j, ws, &op, result);
-    err = call && call->session ? answer_again(j, ws, call, result, &done) : OK;
+    err = call && call->session ? answer_again(ws, call, result, &done) : OK;
     if (err != OK || done)
         return err;
     if (commits)

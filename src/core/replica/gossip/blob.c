@@ -52,11 +52,10 @@ void blob_put(struct workspace *ws, struct object_key key, const struct blob *bl
 }
 
 /* The head; of a large one not the body. */
-static enum err read_small(struct journal *j, struct workspace *ws, struct object_key key,
-                           struct blob *out)
+static enum err read_small(struct workspace *ws, struct object_key key, struct blob *out)
 {
     struct object_version version;
-    enum err err = look(j, ws, key, &version);
+    enum err err = ws_get(ws, key, &version);
     if (err != OK || !version.present)
         return err ? err : ERR_CORRUPT;
     struct cursor c = cursor_over(version.value.data, version.value.len);
@@ -70,7 +69,7 @@ static enum err read_small(struct journal *j, struct workspace *ws, struct objec
 
 enum err blob_get(struct journal *j, struct workspace *ws, struct object_key key, struct blob *out)
 {
-    enum err err = read_small(j, ws, key, out), missing = OK;
+    enum err err = read_small(ws, key, out), missing = OK;
     if (err != OK || is_small(out))
         return err;
     uint8_t *body = arena_alloc(&ws->arena, out->body.len);
@@ -79,7 +78,7 @@ enum err blob_get(struct journal *j, struct workspace *ws, struct object_key key
         struct object_version version;
         const uint8_t *data = NULL;
         size_t left = out->body.len - at;
-        err = look(j, ws, block, &version);
+        err = ws_get(ws, block, &version);
         if (err == OK)
             err = look_page(j, ws, block, (uint32_t)(at % BLOCK_SIZE / PAGE_BYTES), &data);
         if (err == ERR_NEED)
@@ -96,7 +95,7 @@ enum err blob_get(struct journal *j, struct workspace *ws, struct object_key key
 enum err blob_want(struct journal *j, struct workspace *ws, struct object_key key, size_t *bytes)
 {
     struct blob blob;
-    enum err err = read_small(j, ws, key, &blob), missing = OK;
+    enum err err = read_small(ws, key, &blob), missing = OK;
     if (err != OK)
         return err;
     *bytes += blob.body.len;
@@ -104,7 +103,7 @@ enum err blob_want(struct journal *j, struct workspace *ws, struct object_key ke
         struct object_key block = block_of(&key, at / BLOCK_SIZE);
         struct object_version version;
         const uint8_t *data;
-        err = look(j, ws, block, &version);
+        err = ws_get(ws, block, &version);
         if (err == OK)
             err = look_page(j, ws, block, (uint32_t)(at % BLOCK_SIZE / PAGE_BYTES), &data);
         if (err != OK && err != ERR_NEED)
@@ -120,25 +119,25 @@ enum err blob_peek(struct journal *j, struct workspace *ws, struct object_key ke
     struct object_version version;
     struct object_key block = block_of(&key, 0);
     const uint8_t *data = NULL;
-    enum err err = read_small(j, ws, key, out);
+    enum err err = read_small(ws, key, out);
     if (err != OK || is_small(out) || !most)
         return err;
     INVARIANT(most <= PAGE_BYTES);
-    err = look(j, ws, block, &version);
+    err = ws_get(ws, block, &version);
     if (err == OK)
         err = look_page(j, ws, block, 0, &data);
     out->body = (struct bytes){data, out->body.len < most ? out->body.len : most};
     return err;
 }
 
-enum err blob_delete(struct journal *j, struct workspace *ws, struct object_key key)
+enum err blob_delete(struct workspace *ws, struct object_key key)
 {
     struct blob blob;
-    enum err err = read_small(j, ws, key, &blob);
+    enum err err = read_small(ws, key, &blob);
     for (size_t at = 0; err == OK && !is_small(&blob) && at < blob.body.len; at += BLOCK_SIZE) {
         struct object_version version;
         struct object_key block = block_of(&key, at / BLOCK_SIZE);
-        err = look(j, ws, block, &version);
+        err = ws_get(ws, block, &version);
         if (err == OK)
             ws_delete(ws, block);
     }

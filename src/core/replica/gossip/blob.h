@@ -33,6 +33,6 @@ enum err blob_want(struct journal *j, struct workspace *ws, struct object_key ke
 /* The head, and the first bytes of the body: so many, if there are, or more. */
 enum err blob_peek(struct journal *j, struct workspace *ws, struct object_key key, uint32_t most,
                    struct blob *out);
-enum err blob_delete(struct journal *j, struct workspace *ws, struct object_key key);
+enum err blob_delete(struct workspace *ws, struct object_key key);
 
 #endif

@@ -35,32 +35,11 @@ struct author {
     struct apart_versions *versions;
 };
 
-static bool supplied(struct journal *j, struct workspace *ws, enum err err)
-{
-    return err == ERR_NEED && j->options.at_hand && j->options.at_hand(j->options.ctx, ws);
-}
-
-static enum err get_trace(struct author *a, uint64_t ino, uint64_t part, struct trace *out)
-{
-    enum err err;
-    while (supplied(a->j, a->ws, err = trace_get(a->ws, ino, part, out)))
-        continue;
-    return err;
-}
-
-static enum err get_head(struct author *a, uint64_t ino, struct trace *out)
-{
-    enum err err;
-    while (supplied(a->j, a->ws, err = version_head(a->ws, ino, out)))
-        continue;
-    return err;
-}
-
 /* Mode 0: there is none. */
 static enum err get_inode(struct author *a, uint64_t ino, struct inode *out)
 {
     struct object_version version;
-    enum err err = look(a->j, a->ws, key_inode(ino), &version);
+    enum err err = ws_get(a->ws, key_inode(ino), &version);
     *out = (struct inode){0};
     return err != OK || !version.present ? err
                                          : inode_decode(&a->ws->arena, ino, version.value, out);
@@ -69,10 +48,8 @@ static enum err get_inode(struct author *a, uint64_t ino, struct inode *out)
 /* *found: the file service has no objection. */
 static enum err ask(struct author *a, struct fs_op op, struct fs_result *result, bool *found)
 {
-    enum err err;
     op.cred.checked = true;
-    while (supplied(a->j, a->ws, err = fs_apply(a->ws, a->j->options.volume, &op, result)))
-        continue;
+    enum err err = fs_apply(a->ws, a->j->options.volume, &op, result);
     *found = err == OK;
     return err == ERR_NEED || err == ERR_CORRUPT ? err : OK;
 }
@@ -92,7 +69,7 @@ static enum err find(struct author *a, uint64_t dir, struct bytes name, struct f
 static enum err name_file(struct author *a, uint64_t ino, uint64_t *dir, struct bytes *name)
 {
     struct trace trace;
-    enum err err = get_trace(a, ino, TRACE_PLACE, &trace);
+    enum err err = trace_get(a->ws, ino, TRACE_PLACE, &trace);
     for (uint32_t i = 0; err == OK && trace_is(&trace) && i < 16; i++) {
         struct fs_attr attr;
         *dir = trace.dir;
@@ -100,7 +77,7 @@ static enum err name_file(struct author *a, uint64_t ino, uint64_t *dir, struct 
         err = find(a, *dir, *name, &attr);
         if (err != OK || attr.ino == ino)
             return err;
-        err = get_trace(a, *dir, trace_name(name, ino), &trace);
+        err = trace_get(a->ws, *dir, trace_name(name, ino), &trace);
         if (trace.left == LEFT_REMOVED)
             break;
     }
@@ -130,7 +107,7 @@ static enum err is_repository(struct author *a, uint64_t dir, bool *yes)
     for (uint32_t i = 0; err == OK && attr.ino && i < REPOSITORY_NAMES; i++)
         err = find(a, dir, repository_name(i), &attr);
     if (err == OK && !attr.ino && (code == FS_UNLINK || code == FS_RMDIR))
-        err = get_trace(a, dir, TRACE_CONTENTS, &changed);
+        err = trace_get(a->ws, dir, TRACE_CONTENTS, &changed);
     *yes = attr.ino || trace_is(&changed);
     return err;
 }
@@ -222,11 +199,11 @@ static enum err add_known(struct author *a, uint64_t ino)
         ino = versions->known[i].ino == ino ? 0 : ino;
     if (!ino)
         return OK;
-    enum err err = get_trace(a, ino, TRACE_ORIGIN, &origin);
+    enum err err = trace_get(a->ws, ino, TRACE_ORIGIN, &origin);
     if (err == OK && a->change->set)
-        err = get_trace(a, ino, TRACE_COPY_OF, &of);
+        err = trace_get(a->ws, ino, TRACE_COPY_OF, &of);
     if (err == OK)
-        err = get_head(a, ino, &head);
+        err = version_head(a->ws, ino, &head);
     if (err == OK && (origin.ino || of.ino || head.other.time))
         versions->known[versions->count++] =
             (struct apart_known){ino, origin.ino, of.ino, head.other};
@@ -237,7 +214,7 @@ static enum err is_copy(struct author *a, uint64_t ino)
 {
     struct trace contest;
     struct fs_attr attr;
-    enum err err = get_trace(a, ino, TRACE_CONTEST, &contest);
+    enum err err = trace_get(a->ws, ino, TRACE_CONTEST, &contest);
     if (err != OK || !trace_is(&contest))
         return err;
     err = find(a, contest.dir, contest.name, &attr);
@@ -292,7 +269,7 @@ static enum err find_successor(struct author *a, uint64_t *ino)
     for (uint32_t i = 0; i < DEPTH_MOST; i++) {
         struct inode inode = {0};
         struct trace successor;
-        enum err err = get_trace(a, *ino, TRACE_SUCCESSOR, &successor);
+        enum err err = trace_get(a->ws, *ino, TRACE_SUCCESSOR, &successor);
         if (err != OK || !trace_is(&successor))
             return err;
         err = get_inode(a, *ino, &inode);
@@ -314,11 +291,10 @@ static enum err check_left_behind(struct author *a, uint64_t ino, struct stamp t
     enum err err = get_inode(a, ino, &inode);
     if (err != OK || !inode.mode || inode.nlink)
         return err;
-    err = get_head(a, ino, &head);
+    err = version_head(a->ws, ino, &head);
     if (err != OK || (token.time && (!head.other.time || stamp_compare(token, head.other) == 0)))
         return err;
-    while (supplied(a->j, a->ws, err = trace_each(a->ws, ino, TRACE_REROUTED, &reroutes)))
-        continue;
+    err = trace_each(a->ws, ino, TRACE_REROUTED, &reroutes);
     for (uint32_t i = 0; err == OK && i < reroutes.count; i++) {
         const struct trace *reroute = &reroutes.traces[i];
         const bool by_salvage = !reroute->name.len; /* those of a replay name their base */
@@ -335,34 +311,15 @@ static enum err follow_token(struct author *a, struct fs_op *op, uint32_t client
     struct stamp token = open_version_shown(op);
     struct fs_attr holder = {0};
     struct trace contest;
-    uint64_t ino;
     enum err err;
     if (token.time == OPEN_VERSION_BY_NAME.time) {
-        err = get_trace(a, op->ino, TRACE_CONTEST, &contest);
+        err = trace_get(a->ws, op->ino, TRACE_CONTEST, &contest);
         if (err == OK && trace_is(&contest))
             err = find(a, contest.dir, contest.name, &holder);
         op->ino = holder.ino ? holder.ino : op->ino;
         return err;
     }
-    do {
-        ino = op->ino;
-        err = version_of_open(a->ws, &ino, &(struct opener){token, a->j->options.node, client});
-    } while (supplied(a->j, a->ws, err));
-    op->ino = ino;
-    return err;
-}
-
-/* A merge may have hidden the file behind an equal one since it was opened: AV3 of versions.h. */
-static enum err follow_alias(struct author *a, struct fs_op *op)
-{
-    uint64_t ino;
-    enum err err;
-    do {
-        ino = op->ino;
-        err = version_shown(a->ws, &ino);
-    } while (supplied(a->j, a->ws, err));
-    op->ino = ino;
-    return err;
+    return version_of_open(a->ws, &op->ino, &(struct opener){token, a->j->options.node, client});
 }
 
 enum err describe_open(struct journal *j, struct workspace *ws, struct fs_op *op, uint32_t client)
@@ -373,21 +330,19 @@ enum err describe_open(struct journal *j, struct workspace *ws, struct fs_op *op
     enum err err = writes ? find_successor(&a, &op->ino) : OK;
     if (err == OK && token.time)
         err = follow_token(&a, op, client);
-    else if (err == OK && writes)
-        err = follow_alias(&a, op);
+    else if (err == OK && writes) /* a merge may have hidden the file: AV3 of versions.h */
+        err = version_shown(ws, &op->ino);
     if (err == OK && writes)
         err = find_successor(&a, &op->ino);
     return err == OK && writes ? check_left_behind(&a, op->ino, token) : err;
 }
 
-enum err describe_token(struct journal *j, struct workspace *ws, const struct fs_op *op,
-                        struct fs_result *result)
+enum err describe_token(struct workspace *ws, const struct fs_op *op, struct fs_result *result)
 {
-    struct author a = {.j = j, .ws = ws};
     struct trace head;
     if (!open_version_applies(op) && !open_version_shown(op).time)
         return OK;
-    enum err err = get_head(&a, op->ino, &head);
+    enum err err = version_head(ws, op->ino, &head);
     result->version =
         (struct open_version){op->ino, head.other.time ? head.other : (struct stamp){1, 0}};
     return err;

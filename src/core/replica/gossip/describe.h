@@ -19,8 +19,7 @@ enum err describe_versions(struct journal *j, struct workspace *ws, struct apart
 /* replica/open_version.h: op->ino becomes the version of its token; the result gets the next.
  * STALE: a write might miss the version that a salvage has copied. */
 enum err describe_open(struct journal *j, struct workspace *ws, struct fs_op *op, uint32_t client);
-enum err describe_token(struct journal *j, struct workspace *ws, const struct fs_op *op,
-                        struct fs_result *result);
+enum err describe_token(struct workspace *ws, const struct fs_op *op, struct fs_result *result);
 
 /* --- view.c --- */
 

@@ -108,7 +108,7 @@ enum err discarded_load(struct journal *j, struct workspace *ws)
 {
     struct object_version version;
     const uint64_t floor = j->state.past.floor;
-    enum err err = look(j, ws, key_of_list(), &version);
+    enum err err = ws_get(ws, key_of_list(), &version);
     if (err != OK)
         return err;
     struct cursor c = cursor_over(version.value.data, version.present ? version.value.len : 0);

@@ -25,39 +25,11 @@
 
 STATIC_ASSERT(STATE_FIX + PAST_BYTES(PAST_MOST) <= OBJECT_VALUE_MAX, "it is one object");
 
-/* --- looking, with what is at hand --- */
-
-static bool at_hand(struct journal *j, struct workspace *ws)
-{
-    return j->options.at_hand && j->options.at_hand(j->options.ctx, ws);
-}
-
-enum err look(struct journal *j, struct workspace *ws, struct object_key key,
-              struct object_version *version)
-{
-    enum err err;
-    while ((err = ws_get(ws, key, version)) == ERR_NEED && at_hand(j, ws))
-        continue;
-    return err;
-}
-
 enum err look_page(struct journal *j, struct workspace *ws, struct object_key block, uint32_t page,
                    const uint8_t **data)
 {
-    enum err err;
     j->attempt.read += PAGE_BYTES;
-    while ((err = ws_get_page(ws, block, page, data)) == ERR_NEED && at_hand(j, ws))
-        continue;
-    return err;
-}
-
-enum err look_range(struct journal *j, struct workspace *ws, const struct ws_range *range,
-                    struct ws_scan *out)
-{
-    enum err err;
-    while ((err = ws_scan(ws, range, out)) == ERR_NEED && at_hand(j, ws))
-        continue;
-    return err;
+    return ws_get_page(ws, block, page, data);
 }
 
 /* --- making and ending --- */
@@ -234,7 +206,7 @@ void plan_forget(struct journal *j)
 static enum err is_current(struct journal *j, struct workspace *ws)
 {
     struct object_version version;
-    enum err err = look(j, ws, blob_key(BLOB_STATE, 0), &version);
+    enum err err = ws_get(ws, blob_key(BLOB_STATE, 0), &version);
     if (err != OK)
         return err;
     struct cursor c = cursor_over(version.value.data, version.present ? version.value.len : 0);
@@ -341,7 +313,7 @@ static enum err decode_state(struct bytes value, struct arena *arena, struct sta
 static enum err load_state(struct journal *j, struct workspace *ws)
 {
     struct object_version version;
-    enum err err = look(j, ws, blob_key(BLOB_STATE, 0), &version);
+    enum err err = ws_get(ws, blob_key(BLOB_STATE, 0), &version);
     if (err != OK || !version.present)
         return err;
     return decode_state(version.value, &ws->arena, &j->state);
@@ -362,7 +334,7 @@ bool journal_stored_clock(struct store *store, struct arena *arena, struct past 
 static enum err load_number(struct journal *j, struct workspace *ws, uint64_t seq, uint64_t *out)
 {
     struct object_version version;
-    enum err err = j->options.commits ? look(j, ws, blob_key(BLOB_NUMBER, seq), &version) : OK;
+    enum err err = j->options.commits ? ws_get(ws, blob_key(BLOB_NUMBER, seq), &version) : OK;
     if (err != OK || !j->options.commits || !version.present)
         return err;
     struct cursor c = cursor_over(version.value.data, version.value.len);
@@ -370,10 +342,10 @@ static enum err load_number(struct journal *j, struct workspace *ws, uint64_t se
     return c.bad || !*out ? ERR_CORRUPT : OK;
 }
 
-static enum err load_steps(struct journal *j, struct workspace *ws, uint64_t seq, struct steps *out)
+static enum err load_steps(struct workspace *ws, uint64_t seq, struct steps *out)
 {
     struct object_version version;
-    enum err err = look(j, ws, blob_key(BLOB_STEPS, seq), &version);
+    enum err err = ws_get(ws, blob_key(BLOB_STEPS, seq), &version);
     if (err != OK || !version.present)
         return err;
     struct cursor c = cursor_over(version.value.data, version.value.len);
@@ -395,13 +367,13 @@ static enum err load_update(struct journal *j, struct workspace *ws, uint64_t se
     if (err == OK)
         err = blob_peek(j, ws, blob_key(BLOB_UPDATE, seq), 0, &whole);
     if (err == OK)
-        err = look(j, ws, key, &version);
+        err = ws_get(ws, key, &version);
     if (err == OK && version.present)
         err = blob_peek(j, ws, key, 0, &undo);
     if (err == OK)
         err = load_number(j, ws, seq, &number);
     if (err == OK)
-        err = load_steps(j, ws, seq, &steps);
+        err = load_steps(ws, seq, &steps);
     if (err != OK)
         return err;
     if (update_id(blob.body, &id) != OK)
@@ -432,7 +404,7 @@ static enum err load_updates(struct journal *j, struct workspace *ws)
     enum err missing = OK;
     for (bool more = true; more;) {
         struct ws_scan scan;
-        enum err err = look_range(j, ws, &range, &scan);
+        enum err err = ws_scan(ws, &range, &scan);
         for (uint32_t i = 0; err == OK && i < scan.count; i++) {
             err = load_update(j, ws, scan.found[i].key.sub);
             missing = err == ERR_NEED ? err : missing;
@@ -552,7 +524,7 @@ static enum err take_one(struct journal *j, struct workspace *ws, struct bytes b
     j->plan.stepping.seq = 0; /* it may come before that one */
     j->status.taken++;
     journal_saw(j, change.when.time);
-    *missing |= !j->defers && undo_want_change(j, ws, &change);
+    *missing |= !j->defers && undo_want_change(ws, &change);
     return j->options.judges ? verdict_note(j, ws, record, &update) : OK;
 }
 

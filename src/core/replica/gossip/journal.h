@@ -63,8 +63,6 @@ struct journal_options {
     bool judges;         /* there are transactions: replica/gossip/optimistic/verdict.h */
     uint64_t (*random)(void *ctx);
     uint64_t (*wall_ns)(void *ctx);
-    /* Supplies what the workspace needs, if it is at hand. False: NEED is answered. May be NULL. */
-    bool (*at_hand)(void *ctx, struct workspace *ws);
     /* As clients_locker and clients_break_locks. Or NULL, both. */
     uint64_t (*locker)(void *ctx, uint64_t ino, uint64_t but);
     void (*break_locks)(void *ctx, uint64_t session);

@@ -142,11 +142,6 @@ static uint64_t wall(void *ctx)
     return l->env->ops->wall_ns(l->env);
 }
 
-static void no_end(struct store_read *read)
-{
-    (void)read; /* only what is there at once is asked for */
-}
-
 static uint64_t locker(void *ctx, uint64_t ino, uint64_t but)
 {
     const struct lazy *l = ctx;
@@ -157,16 +152,6 @@ static void break_locks(void *ctx, uint64_t session)
 {
     const struct lazy *l = ctx;
     clients_break_locks(l->clients, session);
-}
-
-static bool at_hand(void *ctx, struct workspace *ws)
-{
-    const struct lazy *l = ctx;
-    struct store_read read = {.at = STAMP_MAX, .done = no_end};
-    for (uint32_t i = 0; i < ws->need_count; i++)
-        if (ws->needs[i].type == WS_NEED_PAGES)
-            return false;
-    return fetch_needs(ws, l->store, &read) == FETCH_DONE;
 }
 
 static void tell_members(struct lazy *l)
@@ -189,7 +174,6 @@ static void open_journal(struct lazy *l)
         .random = draw,
         .wall_ns = wall,
         .judges = l->orderer != NULL,
-        .at_hand = at_hand,
         .locker = locker,
         .break_locks = break_locks,
         .ctx = l});

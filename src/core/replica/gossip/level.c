@@ -41,13 +41,11 @@ static enum err level_in(struct journal *j, struct workspace *ws, uint64_t dir,
     struct object_version version;
     struct fs_result result = {0};
     struct inode inode;
-    enum err err = look(j, ws, key_inode(dir), &version);
+    enum err err = ws_get(ws, key_inode(dir), &version);
     if (err != OK || !version.present ||
         inode_decode(&ws->arena, dir, version.value, &inode) != OK || !inode.xattr_bytes)
         return err;
-    while ((err = fs_apply(ws, j->options.volume, &ask, &result)) == ERR_NEED &&
-           j->options.at_hand && j->options.at_hand(j->options.ctx, ws))
-        continue;
+    err = fs_apply(ws, j->options.volume, &ask, &result);
     unsigned level = err == OK ? find_level(result.value) : LEVELS;
     if (level < LEVELS && level > *out)
         *out = (enum journal_level)level;

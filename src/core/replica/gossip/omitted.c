@@ -120,7 +120,7 @@ enum err omitted_load(struct journal *j, struct workspace *ws)
     uint32_t parts = 0;
     for (; parts < PARTS_MAX; parts++) {
         struct object_version version;
-        enum err err = look(j, ws, blob_key(BLOB_OMITTED, parts), &version);
+        enum err err = ws_get(ws, blob_key(BLOB_OMITTED, parts), &version);
         if (err != OK)
             return err;
         if (!version.present)

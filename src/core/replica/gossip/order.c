@@ -9,11 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/replica/budget.h"
 #include "core/replica/gossip/private.h"
 
 static bool is_full(const struct journal *j, const struct workspace *ws)
 {
-    return ws->bytes >= j->options.most_bytes || j->attempt.read >= 4 * j->options.most_bytes;
+    return ws->bytes >= j->options.most_bytes || j->attempt.read >= 4 * j->options.most_bytes ||
+           budget_is_spent(BUDGET_OF_STEP, ws);
 }
 
 /* The workspace could be committed as it is. */
@@ -44,7 +46,7 @@ static enum err put_back(struct journal *j, struct workspace *ws, uint64_t seq)
 {
     struct blob undo;
     enum err err = blob_get(j, ws, blob_key(BLOB_UNDO, seq), &undo);
-    return err == OK ? undo_apply(j, ws, undo.body, 0) : err;
+    return err == OK ? undo_apply(ws, undo.body, 0) : err;
 }
 
 enum err drop_step(struct journal *j, struct workspace *ws, struct record *record, bool undoes)
@@ -52,7 +54,7 @@ enum err drop_step(struct journal *j, struct workspace *ws, struct record *recor
     struct steps steps = {record->plan.steps.first, record->plan.steps.count - 1};
     enum err err = undoes ? put_back(j, ws, steps.first + steps.count) : OK;
     if (err == OK)
-        err = blob_delete(j, ws, blob_key(BLOB_UNDO, steps.first + steps.count));
+        err = blob_delete(ws, blob_key(BLOB_UNDO, steps.first + steps.count));
     if (err != OK)
         return err;
     put_steps(j, ws, record, steps);
@@ -93,7 +95,7 @@ static enum err undo(struct journal *j, struct workspace *ws, struct record *rec
     INVARIANT(record->plan.applied);
     enum err err = put_back(j, ws, record->seq);
     if (err == OK)
-        err = blob_delete(j, ws, blob_key(BLOB_UNDO, record->seq));
+        err = blob_delete(ws, blob_key(BLOB_UNDO, record->seq));
     if (err != OK)
         return err;
     plan_record(j, record);

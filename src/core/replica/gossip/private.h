@@ -101,7 +101,6 @@ struct journal {
     struct omitted omitted, omitted_plan;
     bool omitted_differs;
     struct workspace lab;    /* an update on trial */
-    struct workspace *outer; /* which the lab sees, while that has a supplier */
     struct workspace then;   /* whole.c */
     struct workspace names;
     struct shared lent; /* "owns" the data in `lab` that lasts as long as the outer workspace */
@@ -159,13 +158,9 @@ void plan_record(struct journal *j, struct record *record);
 struct record *plan_insert(struct journal *j, struct stamp id);
 void plan_end(struct journal *j, struct workspace *ws);
 
-/* As ws_get, ws_get_page, ws_scan, with what is at hand. */
-enum err look(struct journal *j, struct workspace *ws, struct object_key key,
-              struct object_version *version);
+/* As ws_get_page; it counts towards the size of the commit. */
 enum err look_page(struct journal *j, struct workspace *ws, struct object_key block, uint32_t page,
                    const uint8_t **data);
-enum err look_range(struct journal *j, struct workspace *ws, const struct ws_range *range,
-                    struct ws_scan *out);
 
 /* --- trial.c, whole.c --- */
 
@@ -178,6 +173,9 @@ struct trial {
 };
 /* What would the update do in `ws` as it is? */
 enum err trial_run(struct journal *j, struct workspace *ws, uint32_t at, struct trial *out);
+/* Runs an operation in `inner`, which is emptied first and sees `ws`. NEED: `ws` lacks something. */
+enum err trial_execute(struct journal *j, struct workspace *ws, struct workspace *inner,
+                       enum err (*operation)(void *ctx), void *ctx);
 /* Supplies what `inner` needs with what `ws` shows. */
 enum err trial_supply(struct journal *j, struct workspace *ws, struct workspace *inner);
 
@@ -236,8 +234,8 @@ enum err read_committed(struct journal *j, struct workspace *ws, const struct fs
 
 /* Asks for the pages that a write will replace, which undo_note needs. True: some have yet to be
  * read. Each read begins the commit anew, so they are asked for before the work, and together. */
-bool undo_want(struct journal *j, struct workspace *ws, uint64_t ino, struct apart_piece write);
-bool undo_want_change(struct journal *j, struct workspace *ws, const struct apart_change *change);
+bool undo_want(struct workspace *ws, uint64_t ino, struct apart_piece write);
+bool undo_want_change(struct workspace *ws, const struct apart_change *change);
 
 /* --- order.c --- */
 

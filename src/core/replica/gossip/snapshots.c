@@ -15,6 +15,7 @@
 #include "core/replica/gossip/gossip.h"
 #include "core/replica/gossip/private.h"
 #include "core/replica/gossip/stored.h"
+#include "core/txn/execution.h"
 #include "core/wire/notices.h"
 
 #define LIST_MAX     (GROUP_MAX * FS_SNAPSHOTS_MAX)
@@ -58,12 +59,11 @@ static enum err decode(struct workspace *ws, uint64_t number, struct bytes value
     return fs_snapshot_decode(&ws->arena, &key, &version, out);
 }
 
-/* `j` NULL: of a stopped replica. */
-static enum err read_list(struct journal *j, struct workspace *ws, struct list *out)
+static enum err read_list(struct workspace *ws, struct list *out)
 {
     const struct ws_range range = {OBJECT_ORPHAN, OBJECT_SNAPSHOTS, 0, UINT64_MAX, LIST_MAX};
     struct ws_scan scan;
-    enum err err = j ? look_range(j, ws, &range, &scan) : ws_scan(ws, &range, &scan);
+    enum err err = ws_scan(ws, &range, &scan);
     if (err != OK)
         return err;
     *out = (struct list){.entries = ARENA_ARRAY(&ws->arena, struct fs_entry, scan.count + 1)};
@@ -153,12 +153,11 @@ static enum err drop(struct journal *j, struct request *request, const struct up
 }
 
 /* LZ6 of journal.h */
-static enum err was_answered(struct journal *j, struct workspace *ws,
-                             const struct update_call *call, bool *out)
+static enum err was_answered(struct workspace *ws, const struct update_call *call, bool *out)
 {
     struct object_version version;
     struct called called;
-    enum err err = call->session ? look(j, ws, called_key(call), &version) : OK;
+    enum err err = call->session ? ws_get(ws, called_key(call), &version) : OK;
     *out = err == OK && call->session && called_before(&version, call, &called);
     return err;
 }
@@ -176,7 +175,7 @@ static enum err answer_read(const struct list *list, struct request *request)
 enum err lazy_snapshots_read(struct request *request)
 {
     struct list list;
-    enum err err = read_list(NULL, &request->ws, &list);
+    enum err err = read_list(&request->ws, &list);
     request->result = (struct fs_result){0};
     return err ? err : answer_read(&list, request);
 }
@@ -188,11 +187,11 @@ static enum err apply(struct journal *j, struct request *request, const struct u
     bool answered = false;
     enum err err = plan_begin(j, &request->ws);
     if (err == OK)
-        err = read_list(j, &request->ws, &list);
+        err = read_list(&request->ws, &list);
     if (err != OK || op->code == FS_READDIR || op->code == FS_LOOKUP)
         return err ? err : answer_read(&list, request);
     const struct fs_entry *there = find(&list, op->name);
-    err = was_answered(j, &request->ws, call, &answered);
+    err = was_answered(&request->ws, call, &answered);
     if (err != OK || answered)
         return err;
     return op->code == FS_MKDIR ? take(j, request, call, there) : drop(j, request, call, there);
@@ -224,15 +223,39 @@ struct order_read {
     struct snapshot_notice notice;
 };
 
-/* False: the record is about something else. */
-static bool read_order(struct journal *j, struct workspace *ws, uint64_t seq,
-                       struct order_read *out)
+/* A read outside of any request. It needs no pages, so it never waits. */
+struct direct_read {
+    struct lazy *l;
+    uint64_t seq; /* of the update */
+    struct blob update;
+    struct list list;
+};
+
+static enum err supply(void *ctx, struct workspace *ws)
 {
+    return fetch_at_hand(ws, ((const struct direct_read *)ctx)->l->store, STAMP_MAX);
+}
+
+static enum err peek_update(void *ctx, struct workspace *ws)
+{
+    struct direct_read *read = ctx;
+    return blob_peek(read->l->journal, ws, blob_key(BLOB_UPDATE, read->seq), 0, &read->update);
+}
+
+static enum err peek_list(void *ctx, struct workspace *ws)
+{
+    return read_list(ws, &((struct direct_read *)ctx)->list);
+}
+
+/* False: the record is about something else. */
+static bool read_order(struct lazy *l, struct workspace *ws, uint64_t seq, struct order_read *out)
+{
+    struct direct_read read = {.l = l, .seq = seq};
+    struct ws_execution run = {.operation = peek_update, .supply = supply, .ctx = &read};
     struct apart_change change;
-    struct blob blob;
     ws_reset(ws);
-    return blob_peek(j, ws, blob_key(BLOB_UPDATE, seq), 0, &blob) == OK && blob.body.data &&
-           update_unpack(blob.body, &ws->arena, &out->update) == OK &&
+    return execution_run(&run, ws) == OK && read.update.body.data &&
+           update_unpack(read.update.body, &ws->arena, &out->update) == OK &&
            !update_only_orders(&out->update) && !bundle_is(out->update.change) &&
            ruled_decode(out->update.change, &ws->arena, &change) == OK &&
            snapshot_notice_decode(&change.op, &out->notice);
@@ -270,7 +293,7 @@ static void examine(struct lazy *l)
     for (uint32_t i = 0; i < j->count; i++) {
         const struct record *record = j->records[i];
         if (record->seq > l->snapshots.examined && !record->plan.fresh &&
-            record->id.node != j->author && read_order(j, &ws, record->seq, &read))
+            record->id.node != j->author && read_order(l, &ws, record->seq, &read))
             add_order(l, record->seq, &read.notice);
     }
     ws_free(&ws);
@@ -292,17 +315,18 @@ static void end_order(struct lazy *l, enum err err)
 }
 
 /* LS3: the number of another scheduled snapshot with the name of this scheduled one, or 0. */
-static enum err find_twin(struct journal *j, struct workspace *ws,
+static enum err find_twin(struct lazy *l, struct workspace *ws,
                           const struct snapshot_notice *notice, uint64_t *out)
 {
+    struct direct_read read = {.l = l};
+    struct ws_execution run = {.operation = peek_list, .supply = supply, .ctx = &read};
     struct fs_entry entry;
-    struct list list;
     enum err err = decode(ws, notice->number, notice->object, &entry);
     if (err == OK)
-        err = read_list(j, ws, &list);
+        err = execution_run(&run, ws);
     if (err != OK)
         return err;
-    const struct fs_entry *twin = find(&list, entry.name);
+    const struct fs_entry *twin = find(&read.list, entry.name);
     *out = twin && (twin->attr.flags & entry.attr.flags & FS_ATTR_SCHEDULED) ? twin->cookie : 0;
     return OK;
 }
@@ -320,10 +344,10 @@ static void keep(struct lazy *l, void *ctx, enum err err)
     uint64_t twin = 0;
     (void)ctx;
     ws_init(&ws);
-    if (err == OK && !read_order(l->journal, &ws, l->snapshots.orders[0].seq, &read))
+    if (err == OK && !read_order(l, &ws, l->snapshots.orders[0].seq, &read))
         err = ERR_CORRUPT;
     if (err == OK)
-        err = find_twin(l->journal, &ws, &read.notice, &twin);
+        err = find_twin(l, &ws, &read.notice, &twin);
     if (err == OK && (!twin || twin > read.notice.number)) {
         if (twin)
             ws_delete(&ws, snapshot_key(twin));
@@ -348,7 +372,7 @@ static void carry_out(struct lazy *l, struct workspace *ws, const struct snapsho
     if (order->deletes) {
         ws_delete(ws, snapshot_key(order->number));
         end_order(l, commit(l, ws));
-    } else if (!read_order(l->journal, ws, order->seq, &read)) {
+    } else if (!read_order(l, ws, order->seq, &read)) {
         end_order(l, ERR_CORRUPT);
     } else if (l->snapshots.awaited || has_caught_up(l) ||
                now_ns(l) - order->since_ns > PATIENCE * l->timing.failover) {

@@ -12,6 +12,7 @@
 #include "core/replica/gossip/removed.h"
 #include "core/replica/reconcile/log.h"
 #include "core/replica/reconcile/recent.h"
+#include "core/txn/execution.h"
 #include "core/wire/listings.h"
 
 #define WHOLE_MOST (1u << 20) /* bytes of a file that is copied */
@@ -49,7 +50,7 @@ static enum err supply_object(struct journal *j, struct workspace *ws, struct wo
     struct object_version version;
     if (is_machine(&key))
         return supply_machine(j, inner, key);
-    enum err err = look(j, ws, key, &version);
+    enum err err = ws_get(ws, key, &version);
     if (err == OK)
         ws_supply(inner, key, &version);
     return err;
@@ -71,12 +72,12 @@ static enum err supply_pages(struct journal *j, struct workspace *ws, struct wor
     return missing;
 }
 
-static enum err supply_range(struct journal *j, struct workspace *ws, struct workspace *inner,
+static enum err supply_range(struct workspace *ws, struct workspace *inner,
                              const struct ws_need *need)
 {
     struct ws_range range = {need->key.kind, need->key.ino, need->from, need->to, need->limit};
     struct ws_scan scan;
-    enum err err = look_range(j, ws, &range, &scan);
+    enum err err = ws_scan(ws, &range, &scan);
     if (err == OK)
         ws_supply_scan(inner, need, scan.found, scan.count, scan.more);
     return err;
@@ -90,7 +91,7 @@ enum err trial_supply(struct journal *j, struct workspace *ws, struct workspace 
         enum err err = need.type == WS_NEED_OBJECT ? supply_object(j, ws, inner, need.key)
                        : need.type == WS_NEED_PAGES
                            ? supply_pages(j, ws, missing ? NULL : inner, &need)
-                           : supply_range(j, ws, inner, &need);
+                           : supply_range(ws, inner, &need);
         if (err != OK && err != ERR_NEED)
             return err;
         missing = err ? err : missing;
@@ -100,15 +101,34 @@ enum err trial_supply(struct journal *j, struct workspace *ws, struct workspace 
     return missing;
 }
 
-/* Else a replay begins anew for each object that it reads: some tens of times. */
-static bool supply_at_once(struct workspace *lab)
+struct nested {
+    struct journal *j;
+    struct workspace *ws;
+    enum err (*operation)(void *ctx);
+    void *ctx;
+};
+
+static enum err operate_nested(void *ctx, struct workspace *inner)
 {
-    struct journal *j = OWNER(lab, struct journal, lab);
-    INVARIANT(j->outer != NULL);
-    if (trial_supply(j, j->outer, lab) == OK)
-        return true;
-    lab->supplier = NULL; /* the disk is needed: the further needs are collected for one read */
-    return false;
+    const struct nested *nested = ctx;
+    ws_reset(inner);
+    return nested->operation(nested->ctx);
+}
+
+static enum err supply_nested(void *ctx, struct workspace *inner)
+{
+    const struct nested *nested = ctx;
+    return trial_supply(nested->j, nested->ws, inner);
+}
+
+/* It has no budget of its own: all that it reads passes through `ws`. */
+enum err trial_execute(struct journal *j, struct workspace *ws, struct workspace *inner,
+                       enum err (*operation)(void *ctx), void *ctx)
+{
+    struct nested nested = {j, ws, operation, ctx};
+    struct ws_execution run = {
+        .operation = operate_nested, .supply = supply_nested, .ctx = &nested};
+    return execution_run(&run, inner);
 }
 
 /* --- the trial --- */
@@ -148,28 +168,21 @@ static struct apart apart_of(struct journal *j, const struct apart_change *chang
                           .trimmed = change->past ? 0 : UINT64_MAX}; /* AP9 */
 }
 
-static enum err replay_with(struct journal *j, struct workspace *ws, const struct apart *apart,
-                            const struct apart_change *change, struct apart_outcome *out)
+static enum err replay_with(const struct apart *apart, const struct apart_change *change,
+                            struct apart_outcome *out)
 {
-    for (;;) {
-        enum err err = apart_replay(apart, change, out);
-        if (is_impossible(err)) {
-            *out = (struct apart_outcome){.fate = APART_IMPOSSIBLE};
-            return OK;
-        }
-        if (err != ERR_NEED)
-            return err;
-        err = trial_supply(j, ws, &j->lab);
-        if (err != OK)
-            return err;
-    }
+    enum err err = apart_replay(apart, change, out);
+    if (!is_impossible(err))
+        return err;
+    *out = (struct apart_outcome){.fate = APART_IMPOSSIBLE};
+    return OK;
 }
 
-static enum err replay(struct journal *j, struct workspace *ws, const struct apart_change *change,
-                       struct stamp id, struct apart_outcome *out)
+static enum err replay(struct journal *j, const struct apart_change *change, struct stamp id,
+                       struct apart_outcome *out)
 {
     struct apart apart = apart_of(j, change, id);
-    return replay_with(j, ws, &apart, change, out);
+    return replay_with(&apart, change, out);
 }
 
 static bool is_worth_telling(enum apart_fate fate)
@@ -220,16 +233,12 @@ static void list_copy(struct journal *j, const struct apart_change *change, stru
 }
 
 /* LZ6. Else the client's next write at the second replica would conflict with its own last one. */
-static enum err try_repeat(struct journal *j, struct workspace *ws, const struct update *update,
+static enum err try_repeat(struct journal *j, const struct update *update,
                            const struct apart_change *change)
 {
     struct apart apart = apart_of(j, change, update->id);
-    enum err err;
     apart.client = update_client(&update->call);
-    while ((err = apart_repeat(&apart, change)) == ERR_NEED)
-        if ((err = trial_supply(j, ws, &j->lab)) != OK)
-            break;
-    return err;
+    return apart_repeat(&apart, change);
 }
 
 /* The next step of the update's task; without one, the update itself, which may ask for one. */
@@ -242,10 +251,7 @@ static enum err try_versions(struct journal *j, struct workspace *ws, uint32_t a
     apart.client = out->client;
     if (j->plan.stepping.seq == record->seq)
         out->task = j->plan.stepping.task;
-    j->outer = ws;
-    j->lab.supplier = supply_at_once;
-    enum err err = out->task.kind ? OK : replay_with(j, ws, &apart, change, &out->outcome);
-    j->lab.supplier = NULL;
+    enum err err = out->task.kind ? OK : replay_with(&apart, change, &out->outcome);
     if (err == OK && !out->task.kind)
         list_copy(j, change, record->id, &out->outcome);
     if (err != OK || !out->task.kind)
@@ -285,12 +291,7 @@ static enum err look_at_call(struct journal *j, struct workspace *ws, const stru
 {
     struct object_version version;
     uint64_t made = 0, makes = change->op.new_ino;
-    enum err err;
-    while ((err = ws_get(&j->lab, called_key(&update->call), &version)) == ERR_NEED) {
-        err = trial_supply(j, ws, &j->lab);
-        if (err != OK)
-            return err;
-    }
+    enum err err = ws_get(&j->lab, called_key(&update->call), &version);
     if (err != OK || !called_before(&version, &update->call, &out->called))
         return err;
     if (!makes && out->called.call.serial > update->call.serial)
@@ -369,7 +370,7 @@ static void reroute(struct journal *j, const struct apart_change *change,
             &(struct trace){.when = change->when, .order = notice->head.time, .ino = notice->to});
 }
 
-static enum err try_forgetting(struct journal *j, struct workspace *ws, struct stamp id,
+static enum err try_forgetting(struct journal *j, struct stamp id,
                                const struct apart_change *change, struct apart_outcome *out)
 {
     const struct fs_op *op = &change->op;
@@ -379,7 +380,6 @@ static enum err try_forgetting(struct journal *j, struct workspace *ws, struct s
     struct copy_notice copied;
     struct object_version version;
     struct expiry_notice expiry;
-    enum err err;
     *out = (struct apart_outcome){.fate = APART_DONE};
     if (kept_notice_decode(op, &kept))
         list_kept(j, change, &kept);
@@ -391,19 +391,11 @@ static enum err try_forgetting(struct journal *j, struct workspace *ws, struct s
         inode_clock_note_copy(&j->lab, &copied, change->when, id);
     if (is_salvage_notice(op))
         return OK;
-    while (expiry_notice_decode(op, &expiry)) {
-        err = removed_forget(&j->lab, &expiry);
-        if (err != ERR_NEED)
-            return err;
-        err = trial_supply(j, ws, &j->lab);
-        if (err != OK)
-            return err;
-    }
-    while ((err = ws_get(&j->lab, told_key(op), &version)) == ERR_NEED) {
-        err = trial_supply(j, ws, &j->lab);
-        if (err != OK)
-            return err;
-    }
+    if (expiry_notice_decode(op, &expiry))
+        return removed_forget(&j->lab, &expiry);
+    enum err err = ws_get(&j->lab, told_key(op), &version);
+    if (err != OK)
+        return err;
     *out = (struct apart_outcome){.fate = version.present ? APART_DONE : APART_NOTHING};
     if (version.present)
         ws_delete(&j->lab, told_key(op));
@@ -416,16 +408,16 @@ static enum err try_change(struct journal *j, struct workspace *ws, uint32_t at,
 {
     const struct record *record = j->records[at];
     if (is_forgetting(&change->op))
-        return try_forgetting(j, ws, record->id, change, out);
+        return try_forgetting(j, record->id, change, out);
     if (rule_is_asked(&change->op))
-        return ruled_try(j, ws, change, record->id, out);
-    enum err err = replay(j, ws, change, record->id, out);
+        return ruled_try(j, change, record->id, out);
+    enum err err = replay(j, change, record->id, out);
     if (err != OK || out->fate != APART_WHOLE)
         return err;
     struct whole about = {at, out->ino, change, out->other, WHOLE_MOST};
     struct apart_change all;
     err = whole_contents(j, ws, &about, &all);
-    return err == OK ? replay(j, ws, &all, record->id, out) : err;
+    return err == OK ? replay(j, &all, record->id, out) : err;
 }
 
 /* --- a transaction: all that it has done, or nothing --- */
@@ -447,7 +439,7 @@ static enum err keep_aside(struct journal *j, struct workspace *ws, struct attem
     const struct past *past = change->past;
     change->past = NULL;
     change->versions = NULL;
-    enum err err = replay(j, ws, change, id, out);
+    enum err err = replay(j, change, id, out);
     if (err != OK || out->fate != APART_WHOLE)
         return err;
     struct apart_change all;
@@ -457,7 +449,7 @@ static enum err keep_aside(struct journal *j, struct workspace *ws, struct attem
     all.past = NULL;
     if (change->contents->size <= attempt->room)
         attempt->room -= change->contents->size;
-    return err == OK ? replay(j, ws, &all, id, out) : err;
+    return err == OK ? replay(j, &all, id, out) : err;
 }
 
 static bool is_done(enum apart_fate fate)
@@ -509,33 +501,32 @@ static enum err try_bundle(struct journal *j, struct workspace *ws, uint32_t at,
     return try_all(j, ws, &attempt, out);
 }
 
-static enum err refresh_indexes(struct journal *j, struct workspace *ws)
-{
-    uint64_t mark = ws_mark(&j->lab);
-    enum err err;
-    while ((err = recent_refresh(&j->lab)) == ERR_NEED) {
-        ws_rollback(&j->lab, mark);
-        if ((err = trial_supply(j, ws, &j->lab)) != OK)
-            break;
-    }
-    return err;
-}
+struct trying {
+    struct journal *j;
+    struct workspace *ws;
+    uint32_t at;
+    struct trial *out;
+};
 
-enum err trial_run(struct journal *j, struct workspace *ws, uint32_t at, struct trial *out)
+static enum err try_update(void *ctx)
 {
+    const struct trying *trying = ctx;
+    struct journal *j = trying->j;
+    struct workspace *ws = trying->ws;
+    struct trial *out = trying->out;
+    const uint32_t at = trying->at;
     const struct record *record = j->records[at];
     struct apart_change change = {.when.time = 0};
     struct update update;
     struct recall recall = {.at = at};
     *out = (struct trial){.outcome.fate = APART_NOTHING};
-    ws_reset(&j->lab);
     enum err err = read_change(j, ws, record, &update, &change);
     if (err == OK && update.call.session)
         err = look_at_call(j, ws, &update, &change, &recall);
     bool several = err == OK && bundle_is(update.change);
     out->client = err == OK ? update_client(&update.call) : 0;
     if (err == OK && recall.again && change.versions && change.op.code == FS_WRITE)
-        err = try_repeat(j, ws, &update, &change);
+        err = try_repeat(j, &update, &change);
     else if (several && !recall.again)
         err = try_bundle(j, ws, at, &update, &out->outcome);
     else if (err == OK && !recall.again && change.versions)
@@ -543,7 +534,7 @@ enum err trial_run(struct journal *j, struct workspace *ws, uint32_t at, struct 
     else if (err == OK && !recall.again && !update_only_orders(&update))
         err = try_change(j, ws, at, &change, &out->outcome);
     if (err == OK)
-        err = refresh_indexes(j, ws);
+        err = recent_refresh(&j->lab);
     if (err != OK)
         return err;
     INVARIANT(out->outcome.fate != APART_WHOLE);
@@ -556,4 +547,9 @@ enum err trial_run(struct journal *j, struct workspace *ws, uint32_t at, struct 
     if (several && record->deed->goes)
         verdict_set_aside(&out->touches);
     return OK;
+}
+
+enum err trial_run(struct journal *j, struct workspace *ws, uint32_t at, struct trial *out)
+{
+    return trial_execute(j, ws, &j->lab, try_update, &(struct trying){j, ws, at, out});
 }

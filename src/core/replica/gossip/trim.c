@@ -62,13 +62,13 @@ static enum err forget(struct journal *j, struct workspace *ws, struct record *r
     struct object_key number = blob_key(BLOB_NUMBER, record->seq);
     enum err err = removed_note(j, ws, record, removed);
     if (err == OK)
-        err = blob_delete(j, ws, blob_key(BLOB_UPDATE, record->seq));
+        err = blob_delete(ws, blob_key(BLOB_UPDATE, record->seq));
     if (err == OK)
-        err = blob_delete(j, ws, blob_key(BLOB_UNDO, record->seq));
+        err = blob_delete(ws, blob_key(BLOB_UNDO, record->seq));
     if (err == OK && record->deed)
-        err = blob_delete(j, ws, blob_key(BLOB_DEED, record->seq));
+        err = blob_delete(ws, blob_key(BLOB_DEED, record->seq));
     if (err == OK && record->number)
-        err = look(j, ws, number, &version);
+        err = ws_get(ws, number, &version);
     if (err != OK)
         return err;
     if (record->number)

@@ -42,7 +42,7 @@ static enum err measure(struct journal *j, struct workspace *ws, const struct wr
         struct written written = next_written(writes, &i);
         struct object_version version;
         const uint8_t *data;
-        enum err err = look(j, ws, written.key, &version);
+        enum err err = ws_get(ws, written.key, &version);
         if (err == ERR_NEED)
             missing = err;
         if (err == ERR_NEED)
@@ -67,7 +67,7 @@ static enum err put_item(struct journal *j, struct workspace *ws, const struct w
                          struct cursor *c)
 {
     struct object_version version;
-    enum err err = look(j, ws, written->key, &version);
+    enum err err = ws_get(ws, written->key, &version);
     bool block = object_kind_is_block(written->key.kind);
     uint32_t lost = block ? lost_pages(written, &version) : 0;
     put_u8(c, written->key.kind);
@@ -110,7 +110,7 @@ enum err undo_note(struct journal *j, struct workspace *ws, const struct write_s
 /* --- reading ahead --- */
 
 /* Other errors are left to undo_note. */
-bool undo_want(struct journal *j, struct workspace *ws, uint64_t ino, struct apart_piece write)
+bool undo_want(struct workspace *ws, uint64_t ino, struct apart_piece write)
 {
     const uint64_t end = write.offset + write.bytes.len;
     bool missing = false;
@@ -120,7 +120,7 @@ bool undo_want(struct journal *j, struct workspace *ws, uint64_t ino, struct apa
         const struct object_key block = {OBJECT_BLOCK, ino, page / BLOCK_PAGES};
         struct object_version version;
         const uint8_t *data;
-        enum err err = look(j, ws, block, &version);
+        enum err err = ws_get(ws, block, &version);
         if (err == OK && version.present)
             err = ws_get_page(ws, block, (uint32_t)(page % BLOCK_PAGES), &data);
         missing |= err == ERR_NEED;
@@ -128,7 +128,7 @@ bool undo_want(struct journal *j, struct workspace *ws, uint64_t ino, struct apa
     return missing;
 }
 
-bool undo_want_change(struct journal *j, struct workspace *ws, const struct apart_change *change)
+bool undo_want_change(struct workspace *ws, const struct apart_change *change)
 {
     const struct apart_contents *contents = change->contents;
     if (change->op.code != FS_WRITE || !contents || contents->count != 1)
@@ -136,7 +136,7 @@ bool undo_want_change(struct journal *j, struct workspace *ws, const struct apar
     struct apart_piece write = contents->pieces[0];
     if (contents->appends) /* where it was for its author */
         write.offset = contents->size - write.bytes.len;
-    return undo_want(j, ws, change->op.ino, write);
+    return undo_want(ws, change->op.ino, write);
 }
 
 /* --- putting it back --- */
@@ -201,7 +201,7 @@ enum err undo_apply_range(struct workspace *ws, struct bytes undo, const struct 
     return OK;
 }
 
-enum err undo_apply(struct journal *j, struct workspace *ws, struct bytes undo, uint64_t only)
+enum err undo_apply(struct workspace *ws, struct bytes undo, uint64_t only)
 {
     struct cursor c = cursor_over(undo.data, undo.len);
     while (cursor_left(&c)) {
@@ -211,7 +211,7 @@ enum err undo_apply(struct journal *j, struct workspace *ws, struct bytes undo, 
             return ERR_CORRUPT;
         if (!belongs_to(&item.key, only))
             continue;
-        enum err err = only ? OK : look(j, ws, item.key, &now);
+        enum err err = only ? OK : ws_get(ws, item.key, &now);
         if (err != OK)
             return err;
         put_back(ws, &item);

@@ -13,7 +13,7 @@
 enum err undo_note(struct journal *j, struct workspace *ws, const struct write_set *writes,
                    struct bytes *out);
 /* Puts it back: all of it, or what belongs to one inode (0: all). */
-enum err undo_apply(struct journal *j, struct workspace *ws, struct bytes undo, uint64_t only);
+enum err undo_apply(struct workspace *ws, struct bytes undo, uint64_t only);
 /* The same of all objects of that kind and inode, in a workspace that need not have them. */
 enum err undo_apply_range(struct workspace *ws, struct bytes undo, const struct object_key *range);
 

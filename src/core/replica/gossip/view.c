@@ -86,11 +86,7 @@ static bool has_item(const struct undo_item *item, struct object_key key)
 /* Through the trial's workspace, so that it counts as read. */
 static enum err get_now(struct looking *l, struct object_key key, struct object_version *out)
 {
-    enum err err;
-    while ((err = ws_get(&l->j->lab, key, out)) == ERR_NEED)
-        if ((err = trial_supply(l->j, l->ws, &l->j->lab)) != OK)
-            break;
-    return err;
+    return ws_get(&l->j->lab, key, out);
 }
 
 static enum err changed_trace(struct looking *l, const struct record *record,
@@ -216,10 +212,9 @@ static enum err view_bucket(void *ctx, struct object_key *key, struct bytes *val
     const struct ws_range range = {key->kind, key->ino, key->sub, UINT64_MAX, 1};
     struct undo_item first = {0};
     struct ws_scan scan = {0};
-    enum err err;
-    while ((err = ws_scan(&l->j->lab, &range, &scan)) == ERR_NEED)
-        if ((err = trial_supply(l->j, l->ws, &l->j->lab)) != OK)
-            return err;
+    enum err err = ws_scan(&l->j->lab, &range, &scan);
+    if (err != OK)
+        return err;
     const struct writers *writers = writers_of(l, *key);
     for (uint32_t i = 0; err == OK && i < writers->count; i++) {
         struct undo_item item = {0};
@@ -316,12 +311,5 @@ enum err view_step(struct journal *j, struct workspace *ws, uint32_t at, const s
         if (err != OK)
             return err;
     }
-    for (;;) {
-        enum err err = apart_fork_step(apart, change, &view);
-        if (err != ERR_NEED || !j->lab.need_count)
-            return err;
-        err = trial_supply(j, ws, &j->lab);
-        if (err != OK)
-            return err;
-    }
+    return apart_fork_step(apart, change, &view);
 }

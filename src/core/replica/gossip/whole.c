@@ -11,26 +11,14 @@
 #include "core/replica/gossip/private.h"
 #include "core/replica/reconcile/trace.h"
 
-static enum err get_then(struct journal *j, struct workspace *ws, struct object_key key,
-                         struct object_version *out)
-{
-    enum err err;
-    while ((err = ws_get(&j->then, key, out)) == ERR_NEED) {
-        err = trial_supply(j, ws, &j->then);
-        if (err != OK)
-            return err;
-    }
-    return err;
-}
-
 /* Had the author seen whoever left this trace of the contents? */
-static enum err had_seen(struct journal *j, struct workspace *ws, const struct whole *about,
-                         enum trace_part part, bool *yes)
+static enum err had_seen(struct journal *j, const struct whole *about, enum trace_part part,
+                         bool *yes)
 {
     struct object_version version;
     struct trace trace;
     *yes = true;
-    enum err err = get_then(j, ws, trace_key(about->ino, part), &version);
+    enum err err = ws_get(&j->then, trace_key(about->ino, part), &version);
     if (err != OK || !version.present)
         return err;
     err = trace_decode(version.value, &trace);
@@ -62,13 +50,12 @@ static enum err fetch_earlier(struct journal *j, struct workspace *ws, uint64_t 
     return ERR_NEED;
 }
 
-static enum err had_seen_all(struct journal *j, struct workspace *ws, const struct whole *about,
-                             bool *yes)
+static enum err had_seen_all(struct journal *j, const struct whole *about, bool *yes)
 {
     bool written = false, appended = false;
-    enum err err = had_seen(j, ws, about, TRACE_CONTENTS, &written);
+    enum err err = had_seen(j, about, TRACE_CONTENTS, &written);
     if (err == OK)
-        err = had_seen(j, ws, about, TRACE_APPENDED, &appended);
+        err = had_seen(j, about, TRACE_APPENDED, &appended);
     *yes = written && appended;
     return err;
 }
@@ -127,9 +114,9 @@ static enum err jump_back(struct journal *j, struct workspace *ws, const struct 
     enum err err = blob_get(j, ws, blob_key(BLOB_UNDO, first->seq), &undo);
     if (err != OK || !restores_all(undo.body, about->ino, &ws->arena))
         return err;
-    err = undo_apply(j, &j->then, undo.body, about->ino);
+    err = undo_apply(&j->then, undo.body, about->ino);
     if (err == OK)
-        err = had_seen_all(j, ws, about, found);
+        err = had_seen_all(j, about, found);
     if (err == OK && !*found)
         ws_reset(&j->then);
     return err;
@@ -141,7 +128,7 @@ static enum err go_back(struct journal *j, struct workspace *ws, const struct wh
 {
     for (uint32_t at = about->at;;) {
         struct blob undo;
-        enum err err = had_seen_all(j, ws, about, found);
+        enum err err = had_seen_all(j, about, found);
         if (err != OK || *found)
             return err;
         while (at > 0 && !wrote_contents(j->records[at - 1], about->ino))
@@ -153,13 +140,13 @@ static enum err go_back(struct journal *j, struct workspace *ws, const struct wh
         if (err == ERR_NEED)
             err = fetch_earlier(j, ws, about->ino, at);
         if (err == OK)
-            err = undo_apply(j, &j->then, undo.body, about->ino);
+            err = undo_apply(&j->then, undo.body, about->ino);
         if (err != OK)
             return err;
     }
 }
 
-static enum err read_then(struct journal *j, struct workspace *ws, uint64_t ino, struct bytes *into)
+static enum err read_then(struct journal *j, uint64_t ino, struct bytes *into)
 {
     enum err missing = OK;
     for (size_t at = 0; at < into->len; at += PAGE_BYTES) {
@@ -168,9 +155,9 @@ static enum err read_then(struct journal *j, struct workspace *ws, uint64_t ino,
         size_t left = into->len - at;
         struct object_version version;
         const uint8_t *data = NULL;
-        enum err err = get_then(j, ws, block, &version);
-        while (err == OK && (err = ws_get_page(&j->then, block, page, &data)) == ERR_NEED)
-            err = trial_supply(j, ws, &j->then);
+        enum err err = ws_get(&j->then, block, &version);
+        if (err == OK)
+            err = ws_get_page(&j->then, block, page, &data);
         if (err == OK)
             memcpy((uint8_t *)(uintptr_t)into->data + at, data,
                    left < PAGE_BYTES ? left : PAGE_BYTES);
@@ -189,7 +176,7 @@ static enum err compose(struct journal *j, struct workspace *ws, const struct wh
     const struct apart_contents *own = about->change->contents;
     struct object_version version;
     struct inode inode;
-    enum err err = get_then(j, ws, key_inode(about->ino), &version);
+    enum err err = ws_get(&j->then, key_inode(about->ino), &version);
     if (err != OK || !version.present ||
         inode_decode(&ws->arena, about->ino, version.value, &inode) != OK ||
         inode.size > about->most || own->size > about->most)
@@ -197,7 +184,7 @@ static enum err compose(struct journal *j, struct workspace *ws, const struct wh
     uint8_t *all = arena_zalloc(&ws->arena, own->size + 1);
     struct bytes had = {all, inode.size < own->size ? inode.size : own->size};
     struct apart_piece *piece = ARENA_NEW(&ws->arena, struct apart_piece);
-    err = read_then(j, ws, about->ino, &had);
+    err = read_then(j, about->ino, &had);
     for (uint32_t i = 0; err == OK && i < own->count; i++)
         memcpy(all + own->pieces[i].offset, own->pieces[i].bytes.data, own->pieces[i].bytes.len);
     piece->bytes = (struct bytes){all, own->size};
@@ -206,19 +193,32 @@ static enum err compose(struct journal *j, struct workspace *ws, const struct wh
     return err;
 }
 
+struct composing {
+    struct journal *j;
+    struct workspace *ws;
+    const struct whole *about;
+    struct apart_contents *out;
+};
+
+static enum err compose_as_it_was(void *ctx)
+{
+    const struct composing *c = ctx;
+    bool found = false;
+    *c->out = (struct apart_contents){0};
+    enum err err = jump_back(c->j, c->ws, c->about, &found);
+    if (err == OK && !found)
+        err = go_back(c->j, c->ws, c->about, &found);
+    return err == OK && found ? compose(c->j, c->ws, c->about, c->out) : err;
+}
+
 enum err whole_contents(struct journal *j, struct workspace *ws, const struct whole *about,
                         struct apart_change *out)
 {
     struct apart_contents *contents = ARENA_NEW(&ws->arena, struct apart_contents);
-    bool found = false;
-    ws_reset(&j->then);
+    struct composing composing = {j, ws, about, contents};
     *out = *about->change;
     out->contents = contents;
-    enum err err = about->ino ? jump_back(j, ws, about, &found) : OK;
-    if (err == OK && about->ino && !found)
-        err = go_back(j, ws, about, &found);
-    if (err == OK && found)
-        err = compose(j, ws, about, contents);
+    enum err err = about->ino ? trial_execute(j, ws, &j->then, compose_as_it_was, &composing) : OK;
     if (err != OK || contents->whole)
         return err;
     MARK(lazy_not_whole);

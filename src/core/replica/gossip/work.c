@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/fs/snapshots.h"
+#include "core/replica/budget.h"
 #include "core/replica/clients/lessees.h"
 #include "core/replica/clients/serve.h"
 #include "core/replica/clients/transaction.h"
@@ -147,6 +148,7 @@ static void run(struct work *work, const struct fs_op *op)
     request_begin(&work->request);
     work->request.op = *op;
     work->request.op.cred.checked = true;
+    work->request.budget = BUDGET_NONE; /* nobody could be refused: order.c takes steps instead */
     work->request.done = ended;
     work->busy = true;
     if (replica_execute(work->l->replica, &work->request))

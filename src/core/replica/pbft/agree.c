@@ -24,6 +24,7 @@
  *        itself for one that has forgotten what it said.
  */
 #include "core/replica/pbft/private.h"
+#include "core/wire/features.h"
 
 #define DOUBLINGS 4u
 #define UNFAIR    8u /* times the patience: so long a request waits while others are carried out */
@@ -113,6 +114,14 @@ static size_t weight_of(struct byzantine *b, const struct batch_item *item)
     return item->kind == ITEM_LETTER ? letter_weight(b, item->bytes) : item->bytes.len;
 }
 
+static bool all_have(const struct byzantine *b, enum wire_feature feature)
+{
+    for (uint32_t i = 0; i < b->charter.count; i++)
+        if (i != b->self && !wire_has(b->heard[i].version, feature))
+            return false;
+    return true;
+}
+
 /* Of the clients' requests, as many as there is room for. */
 static struct sheet *fresh(struct byzantine *b)
 {
@@ -133,6 +142,7 @@ static struct sheet *fresh(struct byzantine *b)
     }
     batch->full = room_says_full(b, batch);
     batch->forks = timelines_due(b);
+    batch->budgeted = all_have(b, WIRE_FEATURE_BUDGETED_BATCHES);
     struct sheet *sheet = sheet_of(b->options.signer, batch);
     if (batch->forks)
         b->own_timeline = timelines_id(sheet);

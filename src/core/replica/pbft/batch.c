@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
  * batch.c: see batch.h. Little endian: height 8, chain 32, time 8, proposer 1, flags 1 (1: tidies,
- * 2: full, 4: forks), count 2; of each item kind 1, length 4 and its bytes.
+ * 2: full, 4: forks, 8: budgeted), count 2; of each item kind 1, length 4 and its bytes.
  */
 #include "core/replica/pbft/batch.h"
 
@@ -45,7 +45,8 @@ struct sheet *sheet_of(struct signer *signer, const struct batch *batch)
     put_bytes(&c, batch->chain, SIGN_DIGEST);
     put_u64(&c, (uint64_t)batch->time);
     put_u8(&c, (uint8_t)batch->proposer);
-    put_u8(&c, (uint8_t)(batch->tidies | batch->full << 1 | batch->forks << 2));
+    put_u8(&c,
+           (uint8_t)(batch->tidies | batch->full << 1 | batch->forks << 2 | batch->budgeted << 3));
     put_u16(&c, (uint16_t)batch->count);
     for (uint32_t i = 0; i < batch->count; i++) {
         put_u8(&c, (uint8_t)batch->items[i].kind);
@@ -83,8 +84,9 @@ enum err batch_read(const struct sheet *sheet, struct batch *out)
     out->tidies = flags & 1;
     out->full = flags & 2;
     out->forks = flags & 4;
+    out->budgeted = flags & 8;
     out->count = get_u16(&c);
-    if (flags > 7 || out->count > BATCH_ITEMS || out->time <= 0 || !out->height)
+    if (flags > 15 || out->count > BATCH_ITEMS || out->time <= 0 || !out->height)
         return ERR_DECODE;
     for (uint32_t i = 0; i < out->count; i++) {
         uint8_t kind = get_u8(&c);

@@ -10,6 +10,7 @@
 
 #define BATCH_ITEMS 128u
 #define BATCH_BYTES (1u << 20) /* of items, unless one alone has more */
+#define TRIM_UNBUDGETED 65536u     /* FS_TRIM_MAX of release 0.6 */
 
 enum item_kind {
     ITEM_LETTER = 1, /* of a client */
@@ -29,6 +30,7 @@ struct batch {
     bool tidies;                /* behind it, some files without a name go */
     bool full;                  /* disks are: only what gives space back is carried out */
     bool forks;                 /* it begins a timeline: timelines.c */
+    bool budgeted; /* each item has a budget, which replicas of release 0.6 do not know */
     uint32_t count;
     struct batch_item items[BATCH_ITEMS];
 };

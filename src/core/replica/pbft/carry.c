@@ -15,6 +15,7 @@
  *        old. So there are never many more than clients that were there lately have.
  */
 #include "core/base/stamp.h"
+#include "core/replica/budget.h"
 #include "core/replica/lineage.h"
 #include "core/replica/pbft/private.h"
 #include "core/store/write_set.h"
@@ -326,6 +327,16 @@ static void tell_client(struct byzantine *b, const struct saying *what)
     pool_done(b, item);
 }
 
+static void tell_overrun(struct byzantine *b)
+{
+    const struct item *item = pool_find(b, &b->carrying.asked);
+    char machine[RM_MACHINE_NAME] = "";
+    if (item && b->options.machine)
+        b->options.machine(b->options.ctx, item->askers[0].from, machine);
+    tell_node(b, BUDGET_REFUSAL, fs_code_name(b->carrying.request.op.code),
+              machine[0] ? machine : "unknown");
+}
+
 static bool is_own_trouble(enum err err)
 {
     switch (err) {
@@ -371,7 +382,7 @@ static bool conclude(struct byzantine *b, bool reads)
     const bool blocked = err == ERR_AGAIN && c->use.blockers;
     if (!failed && blocked && !contest(b))
         return false;
-    if (failed || (is_own_trouble(err) && !c->denied && !blocked)) {
+    if (failed || (is_own_trouble(err) && !c->denied && !blocked && !request_overran(request))) {
         request_end(request);
         stand_still(b, failed ? failed : err);
         return false;
@@ -395,6 +406,8 @@ static bool conclude(struct byzantine *b, bool reads)
     if (!err && reads && c->asked.request.op.code == FS_LOCK)
         locks_test(b, &c->asked, c->batch.time, &request->result);
     b->head = c->next;
+    if (request_overran(request))
+        tell_overrun(b);
     tell_client(b, &saying);
     locks_tell(b);
     request_end(request);
@@ -442,6 +455,13 @@ static bool is_timely(const struct carrying *c)
            MUTANT(letter_for_ever);
 }
 
+/* All replicas must take the same steps, and refuse the same items. */
+static void set_budget(struct request *request, const struct batch *batch)
+{
+    request->budget = batch->budgeted ? BUDGET_OF_AGREED : BUDGET_NONE;
+    request->trim_max = batch->budgeted ? FS_TRIM_MAX : TRIM_UNBUDGETED;
+}
+
 static bool do_letter(struct byzantine *b, struct bytes bytes)
 {
     struct carrying *c = &b->carrying;
@@ -465,6 +485,7 @@ static bool do_letter(struct byzantine *b, struct bytes bytes)
     request->op.new_ino =
         fs_takes_number(&request->op) ? b->head.number + c->at + FS_ROOT_INO + 1 : 0;
     request->commit_at = next_stamp(b, c->batch.time);
+    set_budget(request, &c->batch);
     request->record = record;
     request->done = executed;
     c->denied = false;
@@ -610,6 +631,7 @@ static bool tidy(struct byzantine *b)
         request->op.cred.checked = true;
         request->op.now = c->batch.time;
         request->commit_at = next_stamp(b, c->batch.time);
+        set_budget(request, &c->batch);
         request->record = record;
         request->done = tidied;
         if (!replica_execute(b->replica, request) || !one_tidied(b))

@@ -321,6 +321,7 @@ void hear_want(struct byzantine *b, uint32_t from, const struct message *m)
     if (c.bad || member == CHARTER_NOBODY || b->copying)
         return;
     b->heard[member].is_short = flags & 2;
+    b->heard[member].version = m->version;
     if ((flags & 1) && height == b->head.height)
         hear_nudge(b);
     compare_heard(b, &c);

@@ -89,6 +89,7 @@ struct heard {
     struct sheet *carried; /* with the CHANGE: what it has prepared, */
     struct certificate proof;
     bool is_short;          /* its disk is full, it says */
+    uint32_t version;       /* of the wire; 0: unknown */
     uint64_t height, at_ns; /* how far it says that it is; when it was last heard of */
     uint64_t first;         /* how far it was when it was first heard of */
     uint64_t gone_at;       /* the height of which it has the batch no more */

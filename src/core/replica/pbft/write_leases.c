@@ -270,7 +270,9 @@ static enum err make_change(struct bundling *g, const struct bundled *change)
     if (use->batch->full && !gives_space(&op))
         return ERR_NOSPC; /* BR1 of room.c */
     enum err err = check_number(g, &op);
-    err = err ? err : fs_apply(ws, replica_volume(g->b->replica), &op, &result);
+    struct fs_volume volume = *replica_volume(g->b->replica);
+    volume.trim_max = TRIM_UNBUDGETED; /* a client of release 0.6 has answered that much */
+    err = err ? err : fs_apply(ws, &volume, &op, &result);
     if (err)
         return err;
     if (result.again || !ws_each_write_since(ws, mark, is_held, g->lease)) {
@@ -368,12 +370,13 @@ static void note_held(struct lease_table *table, struct request *request)
 static enum err apply(void *ctx, struct request *request)
 {
     struct byzantine *b = ctx;
-    const struct fs_volume *volume = replica_volume(b->replica);
+    struct fs_volume volume = *replica_volume(b->replica);
     struct lease_use *use = request->ctx;
     struct lease_table table;
+    volume.trim_max = request->trim_max;
     if (request->op.code == FS_FORMAT || request->op.code == FS_RECLAIM ||
         stamp_compare(request->at, STAMP_ZERO) != 0)
-        return fs_apply(&request->ws, volume, &request->op, &request->result);
+        return fs_apply(&request->ws, &volume, &request->op, &request->result);
     const enum lease_verb verb = lease_verb_of(use->asked);
     const bool reads = letter_only_reads(&use->asked->request.op);
     enum err err = table_load(b, &table);
@@ -385,7 +388,7 @@ static enum err apply(void *ctx, struct request *request)
         return take_bundle(b, &table, request);
     if (verb == LEASE_RETURN && !reads)
         return take_back(&table, request);
-    err = fs_apply(&request->ws, volume, &request->op, &request->result);
+    err = fs_apply(&request->ws, &volume, &request->op, &request->result);
     if (err == ERR_NEED || !table.count || (verb == LEASE_PING && reads))
         return err;
     if (!is_blocked(b, &table, request)) {
@@ -406,7 +409,7 @@ static void committed(void *ctx, struct request *request)
 void write_leases_begin(struct byzantine *b)
 {
     b->write_leases.rules =
-        (struct replica_rules){.apply = apply, .committed = committed, .ctx = b, .supplied = true};
+        (struct replica_rules){.apply = apply, .committed = committed, .ctx = b};
     replica_set_rules(b->replica, &b->write_leases.rules);
 }
 

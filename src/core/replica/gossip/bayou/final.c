@@ -4,6 +4,7 @@
  * looks at is first put back to what it was before the first of these; the rest is not touched.
  */
 #include "core/replica/gossip/private.h"
+#include "core/txn/execution.h"
 
 #define RANGES_MOST 256u /* that one operation looks at */
 
@@ -41,10 +42,31 @@ static enum err go_back(struct journal *j, struct workspace *ws, const struct ob
     return missing;
 }
 
-static enum err supply(struct journal *j, struct workspace *ws, struct ranges *known)
+struct reading {
+    struct journal *j;
+    struct workspace *ws;
+    struct fs_op op;
+    struct fs_result *result;
+    struct ranges known;
+};
+
+/* A run that fails also takes back what go_back has written. */
+static enum err operate(void *ctx, struct workspace *then)
 {
-    for (uint32_t i = 0; i < j->then.need_count; i++) {
-        struct object_key key = j->then.needs[i].key;
+    struct reading *reading = ctx;
+    ws_reset(then);
+    reading->known.count = 0;
+    return fs_apply(then, reading->j->options.volume, &reading->op, reading->result);
+}
+
+static enum err supply(void *ctx, struct workspace *then)
+{
+    struct reading *reading = ctx;
+    struct journal *j = reading->j;
+    struct workspace *ws = reading->ws;
+    struct ranges *known = &reading->known;
+    for (uint32_t i = 0; i < then->need_count; i++) {
+        struct object_key key = then->needs[i].key;
         if (is_known(known, &key))
             continue;
         if (known->count == RANGES_MOST)
@@ -55,7 +77,7 @@ static enum err supply(struct journal *j, struct workspace *ws, struct ranges *k
         if (key.kind != OBJECT_INODE)
             known->list[known->count++] = key;
     }
-    return trial_supply(j, ws, &j->then);
+    return trial_supply(j, ws, then);
 }
 
 /* --- the result outlives j->then --- */
@@ -86,21 +108,15 @@ static void copy_result(struct workspace *ws, struct fs_result *result)
 enum err read_committed(struct journal *j, struct workspace *ws, const struct fs_op *op,
                         struct fs_result *result)
 {
-    struct ranges known = {.count = 0};
-    struct fs_op asked = *op;
-    enum err err;
+    struct reading reading = {.j = j, .ws = ws, .op = *op, .result = result};
+    struct ws_execution run = {.operation = operate, .supply = supply, .ctx = &reading};
     if (!fs_only_reads(op))
         return ERR_READ_ONLY;
     if (j->omitted.unshared) /* tentative updates that cannot be undone: ask another replica */
         return ERR_MOVED;
-    asked.txn = 0;
-    fs_forget_atime(&asked);
-    ws_reset(&j->then);
-    while ((err = fs_apply(&j->then, j->options.volume, &asked, result)) == ERR_NEED) {
-        err = supply(j, ws, &known);
-        if (err != OK)
-            return err;
-    }
+    reading.op.txn = 0;
+    fs_forget_atime(&reading.op);
+    enum err err = execution_run(&run, &j->then);
     if (err == OK)
         copy_result(ws, result);
     return err;

@@ -51,7 +51,6 @@ enum err ruled_decode(struct bytes bytes, struct arena *arena, struct apart_chan
 struct ruled {
     struct rule_files files; /* comes first */
     struct journal *j;
-    struct workspace *ws;
     const struct apart_change *change;
     struct apart apart;
     struct fs_result result;
@@ -63,15 +62,10 @@ struct ruled {
 /* In j->lab. */
 static enum err act(struct ruled *u, struct fs_op *op)
 {
-    enum err err;
     op->cred = u->change->op.cred;
     op->cred.checked = op->cred.cap_fsetid = false;
     op->now = MUTANT(rule_own_time) ? (int64_t)u->j->author : u->change->op.now;
-    while ((err = fs_apply(&u->j->lab, u->j->options.volume, op, &u->result)) == ERR_NEED) {
-        err = trial_supply(u->j, u->ws, &u->j->lab);
-        if (err != OK)
-            return err;
-    }
+    enum err err = fs_apply(&u->j->lab, u->j->options.volume, op, &u->result);
     if (err == OK)
         apart_note(&u->apart, u->change->when, op, &u->result);
     return err;
@@ -95,19 +89,9 @@ static enum err find(struct ruled *u, struct bytes name, uint64_t *ino, uint64_t
 static enum err get_page(struct ruled *u, struct object_key block, uint32_t page,
                          const uint8_t **data)
 {
-    struct workspace *lab = &u->j->lab;
-    for (;;) {
-        struct object_version version;
-        enum err err = ws_get(lab, block, &version);
-        if (err == OK)
-            err = ws_get_page(lab, block, page, data);
-        if (err == ERR_NEED)
-            err = trial_supply(u->j, u->ws, lab);
-        else
-            return err;
-        if (err != OK)
-            return err;
-    }
+    struct object_version version;
+    enum err err = ws_get(&u->j->lab, block, &version);
+    return err == OK ? ws_get_page(&u->j->lab, block, page, data) : err;
 }
 
 static enum err read_file(struct rule_files *files, struct bytes name, struct bytes *out)
@@ -216,21 +200,19 @@ static enum err run(struct ruled *u, const struct rule_request *request, struct 
     return err;
 }
 
-static struct ruled prepare(struct journal *j, struct workspace *ws,
-                            const struct apart_change *change, struct stamp id)
+static struct ruled prepare(struct journal *j, const struct apart_change *change, struct stamp id)
 {
     return (struct ruled){
         .files = {read_file, write_file, remove_file, list_names},
         .j = j,
-        .ws = ws,
         .change = change,
         .apart = {.ws = &j->lab, .volume = j->options.volume, .order = id.time, .cause = id}};
 }
 
-enum err ruled_try(struct journal *j, struct workspace *ws, const struct apart_change *change,
-                   struct stamp id, struct apart_outcome *out)
+enum err ruled_try(struct journal *j, const struct apart_change *change, struct stamp id,
+                   struct apart_outcome *out)
 {
-    struct ruled u = prepare(j, ws, change, id);
+    struct ruled u = prepare(j, change, id);
     struct rule_request request;
     struct rule_outcome outcome;
     if (rule_unpack(change->op.value, &request) != OK)
@@ -249,16 +231,29 @@ enum err ruled_try(struct journal *j, struct workspace *ws, const struct apart_c
     return err;
 }
 
+struct asking {
+    struct journal *j;
+    const struct apart_change *change;
+    const struct rule_request *request;
+    struct rule_outcome *out;
+};
+
+static enum err ask(void *ctx)
+{
+    const struct asking *a = ctx;
+    struct ruled u = prepare(a->j, a->change, a->change->when);
+    return run(&u, a->request, a->out);
+}
+
 enum err ruled_ask(struct journal *j, struct workspace *ws, struct apart_change *change,
                    struct fs_result *result)
 {
-    struct ruled u = prepare(j, ws, change, change->when);
     struct rule_request request;
     struct rule_outcome outcome;
     if (rule_unpack(change->op.value, &request) != OK)
         return ERR_INVAL;
-    ws_reset(&j->lab);
-    enum err err = run(&u, &request, &outcome);
+    struct asking asking = {j, change, &request, &outcome};
+    enum err err = trial_execute(j, ws, &j->lab, ask, &asking);
     if (err != OK)
         return err;
     struct bytes text = outcome.failed ? bytes_from(outcome.fault.text) : outcome.answer;

@@ -16,7 +16,7 @@ enum err ruled_decode(struct bytes bytes, struct arena *arena, struct apart_chan
 enum err ruled_ask(struct journal *j, struct workspace *ws, struct apart_change *change,
                    struct fs_result *result);
 /* It takes effect in j->lab. */
-enum err ruled_try(struct journal *j, struct workspace *ws, const struct apart_change *change,
-                   struct stamp id, struct apart_outcome *out);
+enum err ruled_try(struct journal *j, const struct apart_change *change, struct stamp id,
+                   struct apart_outcome *out);
 
 #endif

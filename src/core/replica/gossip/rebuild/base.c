@@ -13,6 +13,7 @@
 #include "core/fs/dir.h"
 #include "core/replica/gossip/private.h"
 #include "core/replica/gossip/rebuild/images.h"
+#include "core/txn/execution.h"
 
 struct former {
     uint64_t key[3]; /* kind, ino, sub */
@@ -282,8 +283,21 @@ bool base_may_be_older(const struct base *base)
            (omitted->earlier_count && !past_covers(base->shared, &omitted->earlier));
 }
 
-static enum err supply(const struct base *base, struct workspace *ws)
+struct reading {
+    const struct base *base;
+    const struct fs_op *op;
+    struct fs_result *result;
+};
+
+static enum err operate(void *ctx, struct workspace *ws)
 {
+    const struct reading *reading = ctx;
+    return fs_apply(ws, reading->base->j->options.volume, reading->op, reading->result);
+}
+
+static enum err supply(void *ctx, struct workspace *ws)
+{
+    const struct base *base = ((const struct reading *)ctx)->base;
     for (uint32_t i = 0; i < ws->need_count; i++) {
         const struct ws_need need = ws->needs[i];
         const struct former *image = image_of(base, need.key);
@@ -305,11 +319,9 @@ enum err base_read(const struct base *base, struct workspace *ws, const struct f
     INVARIANT(op->code == FS_GETATTR || op->code == FS_GETXATTR);
     if (base->is_empty)
         return ERR_NOENT;
-    for (;;) {
-        enum err err = fs_apply(ws, base->j->options.volume, op, result);
-        if (err != ERR_NEED || (err = supply(base, ws)) != OK)
-            return err;
-    }
+    struct reading reading = {base, op, result};
+    struct ws_execution run = {.operation = operate, .supply = supply, .ctx = &reading};
+    return execution_run(&run, ws);
 }
 
 uint64_t base_holder_of(struct base *base, uint64_t dir, struct bytes name)

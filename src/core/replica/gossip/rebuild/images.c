@@ -83,7 +83,7 @@ static enum err find_slot(const struct keeping *k, struct object_key key, struct
     for (uint64_t hash = checksum64(words, sizeof words, 0);; hash++) {
         struct object_version version;
         *out = (struct slot){.at = blob_key(BLOB_IMAGE, hash & HASH_MASK)};
-        enum err err = look(k->j, k->ws, out->at, &version);
+        enum err err = ws_get(k->ws, out->at, &version);
         if (err != OK || !version.present)
             return err;
         err = get_image(k->j, k->ws, out->at, &out->image);
@@ -111,7 +111,7 @@ static enum err is_gone(const struct keeping *k, struct object_key key, bool *ou
 {
     struct object_version now;
     struct inode inode = {.nlink = 1};
-    enum err err = look(k->j, k->ws, key, &now);
+    enum err err = ws_get(k->ws, key, &now);
     if (err == OK && now.present && key.kind == OBJECT_INODE)
         err = inode_decode(&k->ws->arena, key.ino, now.value, &inode);
     *out = err == OK && (!now.present || !inode.nlink) && !may_be_written_later(k, key);
@@ -144,7 +144,7 @@ static enum err keep_object(const struct keeping *k, const struct undo_item *ite
     if (err == OK && !image.id.time && !(exists ? slot.image.present : image.present))
         err = is_gone(k, image.key, &gone);
     if (err == OK && exists && (gone || older))
-        err = blob_delete(k->j, k->ws, slot.at);
+        err = blob_delete(k->ws, slot.at);
     if (err == OK && !gone && (!exists || older))
         put_image(k->ws, slot.at, &image);
     return err;
@@ -214,7 +214,7 @@ enum err images_next(struct journal *j, struct workspace *ws, uint64_t *cursor, 
     const struct ws_range range = images_from(*cursor, 1);
     struct ws_scan scan;
     *out = (struct image){0};
-    enum err err = look_range(j, ws, &range, &scan);
+    enum err err = ws_scan(ws, &range, &scan);
     if (err != OK || !scan.count)
         return err;
     const struct object_key at = scan.found[0].key;
@@ -229,9 +229,9 @@ enum err images_drop(struct journal *j, struct workspace *ws, bool *more)
     const struct ws_range range = images_from(0, DROP_MAX);
     struct ws_scan scan = {0};
     INVARIANT(!j->omitted_plan.exact_until);
-    enum err err = look_range(j, ws, &range, &scan);
+    enum err err = ws_scan(ws, &range, &scan);
     for (uint32_t i = 0; err == OK && i < scan.count; i++)
-        err = blob_delete(j, ws, scan.found[i].key);
+        err = blob_delete(ws, scan.found[i].key);
     *more = scan.more;
     return err;
 }
