@@ -144,6 +144,7 @@ void index_put(struct store *store, const struct object_key *key, const struct v
 {
     uint8_t value[INDEX_VALUE_MAX];
     size_t len = index_value_encode(key, version, value);
+    vacancies_note(&store->vacancies, key, version->stamp, version_present(version));
     overlay_put(store->active,
                 &(struct overlay_put){*key, version->stamp, {value, len}, newest, born});
 }
@@ -245,21 +246,67 @@ enum err walk_next(struct walk *walk, struct object_key *key)
     return step_over(walk, key);
 }
 
+/* A walk over the objects that are present. */
+struct scan {
+    struct walk walk;
+    struct stamp at;
+    struct vacancy passed; /* since the last of them */
+};
+
+static void pass(struct scan *scan, uint64_t deletions, struct stamp stamp)
+{
+    scan->passed.deletions += deletions;
+    if (stamp_compare(scan->passed.since, stamp) < 0)
+        scan->passed.since = stamp;
+}
+
+/* NOENT: nothing is left. */
+static enum err skip(struct scan *scan, const struct vacancy *vacancy)
+{
+    const struct object_key to = scan->walk.to;
+    pass(scan, vacancy->deletions, vacancy->since);
+    if (vacancy->to >= to.sub)
+        return ERR_NOENT;
+    return walk_begin(&scan->walk, scan->walk.store,
+                      (struct object_key){to.kind, to.ino, vacancy->to + 1}, to);
+}
+
+/* NOENT: there is none. */
+static enum err scan_next(struct scan *scan, struct object_key *key, struct object_version *version)
+{
+    struct store *store = scan->walk.store;
+    enum err err = OK;
+    while (err == OK && (err = walk_next(&scan->walk, key)) == OK) {
+        err = store_get(store, *key, scan->at, version);
+        if (err != OK || version->present)
+            break;
+        const struct vacancy *vacancy = vacancy_at(&store->vacancies, key);
+        if (vacancy && stamp_compare(scan->at, vacancy->since) >= 0)
+            err = skip(scan, vacancy);
+        else
+            pass(scan, 1, version->stamp);
+    }
+    return err;
+}
+
 enum err store_scan(struct store *store, uint8_t kind, uint64_t ino, uint64_t from, uint64_t to,
                     struct stamp at,
                     bool (*each)(void *ctx, const struct object_key *key,
                                  const struct object_version *version),
                     void *ctx)
 {
-    struct walk walk;
-    struct object_key key;
-    enum err err = walk_begin(&walk, store, (struct object_key){kind, ino, from},
-                              (struct object_key){kind, ino, to});
-    while (!err && (err = walk_next(&walk, &key)) == OK) {
-        struct object_version version;
-        err = store_get(store, key, at, &version);
-        if (!err && version.present && !each(ctx, &key, &version))
-            return OK;
+    struct object_key key = {kind, ino, from};
+    struct scan scan = {.at = at, .passed.from = key};
+    enum err err = walk_begin(&scan.walk, store, key, (struct object_key){kind, ino, to});
+    while (err == OK) {
+        struct object_version version = {0};
+        err = scan_next(&scan, &key, &version);
+        scan.passed.to = err == OK ? key.sub - 1 : to;
+        if ((err == OK || err == ERR_NOENT) && stamp_compare(at, STAMP_MAX) == 0)
+            vacancies_add(&store->vacancies, &scan.passed);
+        if (err != OK || !each(ctx, &key, &version))
+            break;
+        scan.passed = (struct vacancy){.from = {kind, ino, key.sub + 1}};
     }
     return err == ERR_NOENT ? OK : err;
 }

@@ -147,6 +147,7 @@ static void store_free(struct store *store)
     checkpoint_free(store);
     overlay_clear(&store->overlays[0]);
     overlay_clear(&store->overlays[1]);
+    vacancies_clear(&store->vacancies);
     segments_free(&store->segments, store->env);
     snapshots_free(&store->snapshots);
     if (store->cursor)

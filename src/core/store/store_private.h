@@ -30,6 +30,7 @@
 #include "core/store/segments.h"
 #include "core/store/snapshots.h"
 #include "core/store/store.h"
+#include "core/store/vacancies.h"
 
 #define STORE_PATH_MAX 4096u
 
@@ -233,6 +234,7 @@ struct store {
     } index_damage;
     struct overlay overlays[2];
     struct overlay *active, *frozen; /* frozen: NULL, or what the checkpoint under way writes */
+    struct vacancies vacancies;
     struct checkpoint checkpoint;
     struct place checkpoint_place; /* log position of the last checkpoint */
 

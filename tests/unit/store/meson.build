@@ -24,4 +24,5 @@ elsewhere_sources = files('elsewhere_test.c', 'pair.c', 'repair.c', 'world.c')
 test('elsewhere', executable('elsewhere_test', elsewhere_sources, dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'],
   timeout: 60)
 test('growth', executable('growth_test', 'growth_test.c', 'world.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 120)
+test('scan', executable('scan_test', 'scan_test.c', 'world.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 120)
 test('dedup', executable('dedup_test', 'dedup_test.c', 'world.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'], timeout: 120)
