@@ -21,6 +21,7 @@
  *       such edges, and each leads to an earlier wait. Circles of pieces in the way are what
  *       lock_wait looks for, each time it is asked: one that a grant to an owner with several
  *       threads has closed since is found when the wait is asked about again.
+ *   T6  A call looks only at the pieces that overlap or adjoin its range.
  *
  * Sources: POSIX.1-2017, fcntl; flock(2); Coffman, Elphick and Shoshani, "System deadlocks" (1971):
  * the waits-for graph.
@@ -34,19 +35,22 @@
 
 #include "core/base/assert.h"
 #include "core/base/hash_table.h"
+#include "core/base/interval_tree.h"
 #include "core/base/mark.h"
+#include "core/env/env.h"
 
 struct owner;
 struct file;
 
 struct piece {
-    LIST_ENTRY(piece) of_file, of_owner;
+    struct interval range; /* in its file's tree */
+    RB_ENTRY(piece) of_owner;
     struct file *file;
     struct owner *owner;
-    uint64_t first, last;
     enum lock_type type;
     uint32_t pid;
 };
+RB_HEAD(lock_pieces, piece);
 
 struct wait {
     TAILQ_ENTRY(wait) of_file; /* in their order; of a granted one: of all granted */
@@ -61,7 +65,7 @@ struct owner {
     RB_ENTRY(owner) link;
     struct party *party;
     uint64_t number;
-    LIST_HEAD(, piece) pieces;
+    struct lock_pieces pieces; /* by file and range */
     LIST_HEAD(, wait) waits;
     uint64_t round; /* of the search that has met it */
     struct owner *next;
@@ -73,6 +77,12 @@ struct process {
 };
 static const struct hash_shape by_pid = {sizeof(uint32_t), sizeof(struct process)};
 
+struct holding {
+    const struct file *file;
+    uint64_t held;
+};
+static const struct hash_shape by_file = {sizeof(struct file *), sizeof(struct holding)};
+
 /* A session. */
 struct party {
     RB_ENTRY(party) link;
@@ -80,6 +90,7 @@ struct party {
     struct lock_owners owners;
     uint32_t held, waiting;
     struct hash_table processes; /* those that hold something */
+    struct hash_table holdings;  /* the files on which it does */
 };
 RB_HEAD(lock_parties, party);
 
@@ -89,7 +100,8 @@ struct file {
     bool whole;
     bool stirred; /* T3 may not hold */
     struct file *next_stirred;
-    LIST_HEAD(, piece) pieces;
+    struct interval_tree shared, exclusive; /* its pieces */
+    uint32_t held;
     TAILQ_HEAD(waits, wait) waits;
 };
 RB_HEAD(lock_files, file);
@@ -120,6 +132,15 @@ static int file_order(const struct file *a, const struct file *b)
     return (int)a->whole - (int)b->whole;
 }
 
+static int piece_order(const struct piece *a, const struct piece *b)
+{
+    if (a->file != b->file)
+        return file_order(a->file, b->file);
+    return a->range.last < b->range.last ? -1 : a->range.last > b->range.last;
+}
+
+RB_PROTOTYPE(lock_pieces, piece, of_owner, piece_order)
+RB_GENERATE(lock_pieces, piece, of_owner, piece_order)
 RB_PROTOTYPE(lock_owners, owner, link, owner_order)
 RB_GENERATE(lock_owners, owner, link, owner_order)
 RB_PROTOTYPE(lock_parties, party, link, party_order)
@@ -193,7 +214,7 @@ static struct owner *owner_need(struct lock_table *table, uint64_t session, uint
 static void owner_tidy(struct lock_table *table, struct owner *owner)
 {
     struct party *party = owner->party;
-    if (!LIST_EMPTY(&owner->pieces) || !LIST_EMPTY(&owner->waits))
+    if (!RB_EMPTY(&owner->pieces) || !LIST_EMPTY(&owner->waits))
         return;
     RB_REMOVE(lock_owners, &party->owners, owner);
     free(owner);
@@ -201,6 +222,7 @@ static void owner_tidy(struct lock_table *table, struct owner *owner)
         return;
     RB_REMOVE(lock_parties, &table->parties, party);
     hash_free(&party->processes);
+    hash_free(&party->holdings);
     free(party);
 }
 
@@ -221,19 +243,49 @@ static bool in_the_way(const struct piece *piece, const struct owner *owner,
 {
     if (MUTANT(lock_readers_beside_writer) && lock->type == LOCK_SHARED)
         return false;
-    return piece->owner != owner && overlap(piece->first, piece->last, lock) &&
+    return piece->owner != owner && overlap(piece->range.first, piece->range.last, lock) &&
            exclusive(piece->type, lock->type);
 }
 
-static bool blocked(const struct file *file, const struct owner *owner, const struct lock *lock)
+static struct interval_tree *tree_of(struct file *file, enum lock_type type)
 {
-    const struct piece *piece;
-    if (lock->type == LOCK_NONE)
-        return false;
-    LIST_FOREACH(piece, &file->pieces, of_file)
-    if (in_the_way(piece, owner, lock))
-        return true;
-    return false;
+    return type == LOCK_EXCLUSIVE ? &file->exclusive : &file->shared;
+}
+
+static struct piece *next_in_tree(struct interval_tree *tree, const struct owner *owner,
+                                  const struct lock *lock, const struct piece *after)
+{
+    struct interval *range =
+        interval_next(tree, lock->first, lock->last, after ? &after->range : NULL);
+    while (range && !in_the_way(OWNER(range, struct piece, range), owner, lock))
+        range = interval_next(tree, lock->first, lock->last, range);
+    return range ? OWNER(range, struct piece, range) : NULL;
+}
+
+/* The piece in the way that follows `after` (NULL: the first); the exclusive ones come first. */
+static struct piece *next_in_the_way(struct file *file, const struct owner *owner,
+                                     const struct lock *lock, const struct piece *after)
+{
+    if (after && after->type == LOCK_SHARED)
+        return next_in_tree(&file->shared, owner, lock, after);
+    struct piece *piece = next_in_tree(&file->exclusive, owner, lock, after);
+    if (piece || lock->type != LOCK_EXCLUSIVE)
+        return piece;
+    return next_in_tree(&file->shared, owner, lock, NULL);
+}
+
+static bool blocked(struct file *file, const struct owner *owner, const struct lock *lock)
+{
+    return lock->type != LOCK_NONE && next_in_the_way(file, owner, lock, NULL);
+}
+
+/* The owner's first piece of the file that overlaps [first, last]; or NULL. */
+static struct piece *own_piece(struct file *file, struct owner *owner, uint64_t first,
+                               uint64_t last)
+{
+    struct piece key = {.file = file, .range.last = first};
+    struct piece *piece = RB_NFIND(lock_pieces, &owner->pieces, &key);
+    return piece && piece->file == file && piece->range.first <= last ? piece : NULL;
 }
 
 static void piece_add(struct lock_table *table, struct file *file, struct owner *owner,
@@ -241,19 +293,23 @@ static void piece_add(struct lock_table *table, struct file *file, struct owner 
 {
     struct piece *piece = zalloc(sizeof *piece);
     const struct wait *wait;
-    if (LIST_EMPTY(&owner->pieces)) /* no longer empty-handed: it waits behind nobody (T3) */
+    if (RB_EMPTY(&owner->pieces)) /* no longer empty-handed: it waits behind nobody (T3) */
         LIST_FOREACH(wait, &owner->waits, of_owner)
     stir(table, wait->file);
     piece->file = file;
     piece->owner = owner;
-    piece->first = lock->first;
-    piece->last = lock->last;
+    piece->range.first = lock->first;
+    piece->range.last = lock->last;
     piece->type = lock->type;
     piece->pid = lock->pid;
-    LIST_INSERT_HEAD(&file->pieces, piece, of_file);
-    LIST_INSERT_HEAD(&owner->pieces, piece, of_owner);
+    interval_insert(tree_of(file, piece->type), &piece->range);
+    const struct piece *twin = RB_INSERT(lock_pieces, &owner->pieces, piece);
+    INVARIANT(!twin); /* T2 */
     struct process *process = hash_add(&owner->party->processes, by_pid, &piece->pid, NULL);
+    struct holding *holding = hash_add(&owner->party->holdings, by_file, &piece->file, NULL);
     process->held++;
+    holding->held++;
+    file->held++;
     owner->party->held++;
     table->held++;
 }
@@ -261,40 +317,48 @@ static void piece_add(struct lock_table *table, struct file *file, struct owner 
 static void piece_remove(struct lock_table *table, struct piece *piece)
 {
     stir(table, piece->file);
-    LIST_REMOVE(piece, of_file);
-    LIST_REMOVE(piece, of_owner);
+    interval_remove(tree_of(piece->file, piece->type), &piece->range);
+    RB_REMOVE(lock_pieces, &piece->owner->pieces, piece);
     struct party *party = piece->owner->party;
     struct process *process = hash_find(&party->processes, by_pid, &piece->pid);
     if (--process->held == 0)
         hash_remove(&party->processes, by_pid, &piece->pid);
+    struct holding *holding = hash_find(&party->holdings, by_file, &piece->file);
+    if (--holding->held == 0)
+        hash_remove(&party->holdings, by_file, &piece->file);
+    piece->file->held--;
     party->held--;
     table->held--;
     free(piece);
+}
+
+/* It keeps its place among its owner's pieces (T2). */
+static void piece_shrink(struct piece *piece, uint64_t first, uint64_t last)
+{
+    struct interval_tree *tree = tree_of(piece->file, piece->type);
+    interval_remove(tree, &piece->range);
+    piece->range.first = first;
+    piece->range.last = last;
+    interval_insert(tree, &piece->range);
 }
 
 /* The owner has nothing in the range afterwards. */
 static void carve(struct lock_table *table, struct file *file, struct owner *owner,
                   const struct lock *lock)
 {
-    struct piece *piece, *next;
     stir(table, file);
-    LIST_FOREACH_SAFE(piece, &file->pieces, of_file, next)
-    {
-        if (piece->owner != owner || !overlap(piece->first, piece->last, lock))
-            continue;
-        if (piece->first < lock->first && piece->last > lock->last) {
-            struct lock behind = {.first = lock->last + 1,
-                                  .last = piece->last,
-                                  .type = piece->type,
-                                  .pid = piece->pid};
-            piece->last = lock->first - 1;
-            piece_add(table, file, owner, &behind);
-        } else if (piece->first < lock->first) {
-            piece->last = lock->first - 1;
-        } else if (piece->last > lock->last) {
-            piece->first = lock->last + 1;
-        } else {
+    for (struct piece *piece; (piece = own_piece(file, owner, lock->first, lock->last));) {
+        const uint64_t first = piece->range.first, last = piece->range.last;
+        if (first < lock->first)
+            piece_shrink(piece, first, lock->first - 1);
+        else if (last > lock->last)
+            piece_shrink(piece, lock->last + 1, last);
+        else
             piece_remove(table, piece);
+        if (first < lock->first && last > lock->last) {
+            const struct lock behind = {
+                .first = lock->last + 1, .last = last, .type = piece->type, .pid = piece->pid};
+            piece_add(table, file, owner, &behind);
         }
     }
 }
@@ -304,20 +368,18 @@ static void put(struct lock_table *table, struct file *file, struct owner *owner
                 const struct lock *lock)
 {
     struct lock wider = *lock;
-    struct piece *piece, *next;
     carve(table, file, owner, lock);
     if (lock->type == LOCK_NONE)
         return;
-    LIST_FOREACH_SAFE(piece, &file->pieces, of_file, next)
-    {
-        bool before = piece->last < lock->first && piece->last + 1 == lock->first;
-        bool behind = piece->first > lock->last && piece->first - 1 == lock->last;
-        if (piece->owner != owner || piece->type != lock->type || (!before && !behind))
-            continue;
-        if (before)
-            wider.first = piece->first;
-        else
-            wider.last = piece->last;
+    const uint64_t before = lock->first - 1, behind = lock->last + 1;
+    struct piece *piece = before < lock->first ? own_piece(file, owner, before, before) : NULL;
+    if (piece && piece->type == lock->type) {
+        wider.first = piece->range.first;
+        piece_remove(table, piece);
+    }
+    piece = behind > lock->last ? own_piece(file, owner, behind, behind) : NULL;
+    if (piece && piece->type == lock->type) {
+        wider.last = piece->range.last;
         piece_remove(table, piece);
     }
     piece_add(table, file, owner, &wider);
@@ -363,7 +425,7 @@ static bool can_have(const struct wait *wait)
     const struct wait *earlier;
     if (blocked(wait->file, wait->owner, &wait->lock))
         return false;
-    if (!LIST_EMPTY(&wait->owner->pieces))
+    if (!RB_EMPTY(&wait->owner->pieces))
         return true;
     TAILQ_FOREACH(earlier, &wait->file->waits, of_file)
     {
@@ -396,7 +458,7 @@ static void grant(struct lock_table *table, struct wait *wait)
 static void file_rest(struct lock_table *table, struct file *file)
 {
     file->stirred = false;
-    if (!LIST_EMPTY(&file->pieces) || !TAILQ_EMPTY(&file->waits))
+    if (file->held || !TAILQ_EMPTY(&file->waits))
         return;
     RB_REMOVE(lock_files, &table->files, file);
     free(file);
@@ -429,11 +491,10 @@ static void settle(struct lock_table *table)
 /* Those in the way of the wait that this search has not met. */
 static void meet(struct lock_table *table, const struct wait *wait, struct owner **todo)
 {
-    const struct piece *piece;
-    LIST_FOREACH(piece, &wait->file->pieces, of_file)
-    {
+    const struct piece *piece = NULL;
+    while ((piece = next_in_the_way(wait->file, wait->owner, &wait->lock, piece))) {
         struct owner *owner = piece->owner;
-        if (owner->round == table->round || !in_the_way(piece, wait->owner, &wait->lock))
+        if (owner->round == table->round)
             continue;
         owner->round = table->round;
         owner->next = *todo;
@@ -462,16 +523,12 @@ static bool in_circle(struct lock_table *table, const struct wait *wait)
 /* --- asking --- */
 
 /* Giving back the middle of a lock makes two of one. */
-static bool may_add_pieces(const struct file *file, const struct owner *owner,
-                           const struct lock *lock)
+static bool may_add_pieces(struct file *file, struct owner *owner, const struct lock *lock)
 {
-    const struct piece *piece;
     if (lock->type != LOCK_NONE)
         return true;
-    LIST_FOREACH(piece, &file->pieces, of_file)
-    if (piece->owner == owner && piece->first < lock->first && piece->last > lock->last)
-        return true;
-    return false;
+    const struct piece *piece = own_piece(file, owner, lock->first, lock->last);
+    return piece && piece->range.first < lock->first && piece->range.last > lock->last;
 }
 
 /* After a lock in the middle of another, which makes three of one. */
@@ -480,8 +537,8 @@ static uint32_t used_at_most(const struct party *party)
     return party->held + party->waiting + 2;
 }
 
-static bool is_full(const struct lock_table *table, const struct file *file,
-                    const struct owner *owner, const struct lock *lock)
+static bool is_full(const struct lock_table *table, struct file *file, struct owner *owner,
+                    const struct lock *lock)
 {
     return used_at_most(owner->party) > table->most && may_add_pieces(file, owner, lock);
 }
@@ -496,8 +553,8 @@ bool lock_has_room(const struct lock_table *table, uint64_t session, const struc
     const uint32_t used = used_at_most(party), own = process ? process->held : 0;
     if (used <= LOCKS_MAX && own <= 2 * (LOCKS_MAX - used))
         return true;
-    const struct file *file = file_find(table, lock);
-    const struct owner *owner = owner_find(table, session, lock->owner);
+    struct file *file = file_find(table, lock);
+    struct owner *owner = owner_find(table, session, lock->owner);
     if (!file || !owner)
         return lock->type == LOCK_NONE;
     return (number && wait_find(owner, number)) || !may_add_pieces(file, owner, lock);
@@ -590,21 +647,19 @@ bool lock_soften(struct lock_table *table, uint64_t session, const struct lock *
 {
     struct file *file = file_find(table, lock);
     struct owner *owner = owner_find(table, session, lock->owner);
-    struct piece *piece = file && owner ? LIST_FIRST(&file->pieces) : NULL;
+    struct piece *piece = file && owner ? own_piece(file, owner, lock->first, lock->last) : NULL;
     bool found = false;
     while (piece) {
-        if (piece->owner != owner || piece->type != LOCK_EXCLUSIVE ||
-            !overlap(piece->first, piece->last, lock)) {
-            piece = LIST_NEXT(piece, of_file);
-            continue;
+        const struct interval *range = &piece->range;
+        const struct lock soft = {.first = range->first > lock->first ? range->first : lock->first,
+                                  .last = range->last < lock->last ? range->last : lock->last,
+                                  .type = LOCK_SHARED,
+                                  .pid = piece->pid};
+        if (piece->type == LOCK_EXCLUSIVE) {
+            put(table, file, owner, &soft);
+            found = true;
         }
-        struct lock soft = {.first = piece->first > lock->first ? piece->first : lock->first,
-                            .last = piece->last < lock->last ? piece->last : lock->last,
-                            .type = LOCK_SHARED,
-                            .pid = piece->pid};
-        put(table, file, owner, &soft);
-        piece = LIST_FIRST(&file->pieces);
-        found = true;
+        piece = soft.last < lock->last ? own_piece(file, owner, soft.last + 1, lock->last) : NULL;
     }
     settle(table);
     return found;
@@ -624,7 +679,7 @@ static void drop(struct lock_table *table, uint64_t session, enum dropping what)
             wait_leave(table, wait);
             free(wait);
         }
-        while (what == DROP_ALL && (piece = LIST_FIRST(&owner->pieces)))
+        while (what == DROP_ALL && (piece = RB_ROOT(&owner->pieces)))
             piece_remove(table, piece);
         owner_tidy(table, owner); /* with the last one goes the party */
         owner = next;
@@ -657,8 +712,8 @@ static struct lock lock_of(const struct piece *piece)
 {
     return (struct lock){.ino = piece->file->ino,
                          .owner = piece->owner->number,
-                         .first = piece->first,
-                         .last = piece->last,
+                         .first = piece->range.first,
+                         .last = piece->range.last,
                          .type = piece->type,
                          .whole = piece->file->whole,
                          .pid = piece->pid};
@@ -666,24 +721,35 @@ static struct lock lock_of(const struct piece *piece)
 
 static bool stands_before(const struct piece *a, const struct piece *b)
 {
-    if (a->first != b->first)
-        return a->first < b->first;
+    if (a->range.first != b->range.first)
+        return a->range.first < b->range.first;
     if (a->owner->party->session != b->owner->party->session)
         return a->owner->party->session < b->owner->party->session;
     return a->owner->number < b->owner->number;
 }
 
+/* Of `first` and the tree's pieces in the way, the one that stands before all others. */
+static const struct piece *foremost(struct interval_tree *tree, const struct owner *owner,
+                                    const struct lock *lock, const struct piece *first)
+{
+    const struct piece *piece = next_in_tree(tree, owner, lock, NULL);
+    for (; piece && (!first || piece->range.first <= first->range.first);
+         piece = next_in_tree(tree, owner, lock, piece))
+        if (!first || stands_before(piece, first))
+            first = piece;
+    return first;
+}
+
 bool lock_test(const struct lock_table *table, uint64_t session, const struct lock *lock,
                struct lock *found, uint64_t *found_session)
 {
-    const struct file *file = file_find(table, lock);
+    struct file *file = file_find(table, lock);
     const struct owner *owner = owner_find(table, session, lock->owner);
-    const struct piece *piece, *first = NULL;
     if (!file || lock->type == LOCK_NONE)
         return false;
-    LIST_FOREACH(piece, &file->pieces, of_file)
-    if (in_the_way(piece, owner, lock) && (!first || stands_before(piece, first)))
-        first = piece;
+    const struct piece *first = foremost(&file->exclusive, owner, lock, NULL);
+    if (lock->type == LOCK_EXCLUSIVE)
+        first = foremost(&file->shared, owner, lock, first);
     if (!first)
         return false;
     *found = lock_of(first);
@@ -695,12 +761,12 @@ bool lock_waited_for(const struct lock_table *table, uint64_t session, struct lo
 {
     struct party *party = party_find(table, session);
     struct owner *owner;
-    const struct piece *piece;
+    struct piece *piece;
     const struct wait *wait;
     if (!party)
         return false;
     RB_FOREACH(owner, lock_owners, &party->owners)
-    LIST_FOREACH(piece, &owner->pieces, of_owner)
+    RB_FOREACH(piece, lock_pieces, &owner->pieces)
     TAILQ_FOREACH(wait, &piece->file->waits, of_file)
     if (wait->session != session && in_the_way(piece, wait->owner, &wait->lock)) {
         *found = lock_of(piece);
@@ -711,27 +777,26 @@ bool lock_waited_for(const struct lock_table *table, uint64_t session, struct lo
 
 bool lock_holds(const struct lock_table *table, uint64_t session, const struct lock *lock)
 {
-    const struct owner *owner = owner_find(table, session, lock->owner);
-    const struct piece *piece = owner ? LIST_FIRST(&owner->pieces) : NULL;
-    while (piece && (piece->file->ino != lock->ino || piece->file->whole != lock->whole))
-        piece = LIST_NEXT(piece, of_owner);
-    return piece != NULL;
+    struct file *file = file_find(table, lock);
+    struct owner *owner = owner_find(table, session, lock->owner);
+    return file && owner && own_piece(file, owner, 0, UINT64_MAX);
 }
 
 bool lock_only_of(const struct lock_table *table, uint64_t session, const struct lock *lock)
 {
     const struct file *file = file_find(table, lock);
-    const struct piece *piece = file ? LIST_FIRST(&file->pieces) : NULL;
-    while (piece && piece->owner->party->session == session)
-        piece = LIST_NEXT(piece, of_file);
-    return !piece && (!file || TAILQ_EMPTY(&file->waits));
+    const struct party *party = party_find(table, session);
+    if (!file)
+        return true;
+    const struct holding *holding = party ? hash_find(&party->holdings, by_file, &file) : NULL;
+    return file->held == (holding ? holding->held : 0) && TAILQ_EMPTY(&file->waits);
 }
 
 bool lock_any(const struct lock_table *table, uint64_t ino)
 {
     const struct file *ranges = file_find(table, &(struct lock){.ino = ino});
     const struct file *whole = file_find(table, &(struct lock){.ino = ino, .whole = true});
-    return (ranges && !LIST_EMPTY(&ranges->pieces)) || (whole && !LIST_EMPTY(&whole->pieces));
+    return (ranges && ranges->held) || (whole && whole->held);
 }
 
 uint32_t lock_count(const struct lock_table *table, uint64_t session)
@@ -750,11 +815,11 @@ void lock_each(const struct lock_table *table, uint64_t session,
 {
     struct party *party = party_find(table, session);
     struct owner *owner;
-    const struct piece *piece;
+    struct piece *piece;
     if (!party)
         return;
     RB_FOREACH(owner, lock_owners, &party->owners)
-    LIST_FOREACH(piece, &owner->pieces, of_owner)
+    RB_FOREACH(piece, lock_pieces, &owner->pieces)
     {
         struct lock lock = lock_of(piece);
         each(ctx, &lock);
@@ -831,33 +896,37 @@ void lock_table_free(struct lock_table *table)
 
 /* --- the law --- */
 
-static void check_pair(const struct piece *a, const struct piece *b)
+static void check_piece(struct piece *piece)
 {
-    struct lock range = {.first = b->first, .last = b->last, .type = b->type};
-    INVARIANT(a->owner == b->owner || !in_the_way(a, b->owner, &range)); /* T1 */
-    if (a->owner != b->owner)
+    const struct lock lock = lock_of(piece);
+    const struct piece *next = RB_NEXT(lock_pieces, NULL, piece);
+    INVARIANT(lock.type != LOCK_NONE && lock.first <= lock.last);
+    INVARIANT(!blocked(piece->file, piece->owner, &lock)); /* T1 */
+    if (!next || next->file != piece->file)
         return;
-    INVARIANT(!overlap(a->first, a->last, &range)); /* T2 */
-    INVARIANT(a->type != b->type || a->last + 1 != b->first || a->last == LOCK_END);
-    INVARIANT(a->type != b->type || b->last + 1 != a->first || b->last == LOCK_END);
+    INVARIANT(lock.last < next->range.first); /* T2 */
+    INVARIANT(lock.type != next->type || lock.last + 1 != next->range.first);
+}
+
+static uint32_t check_tree(struct interval_tree *tree)
+{
+    uint32_t count = 0;
+    for (struct interval *range = NULL; (range = interval_next(tree, 0, UINT64_MAX, range));
+         count++)
+        check_piece(OWNER(range, struct piece, range));
+    return count;
 }
 
 void lock_check(struct lock_table *table)
 {
     struct file *file;
-    const struct piece *a, *b;
     uint32_t held = 0;
     INVARIANT(!table->stirred);
     RB_FOREACH(file, lock_files, &table->files)
     {
         INVARIANT(first_of(file) == NULL); /* T3 */
-        LIST_FOREACH(a, &file->pieces, of_file)
-        {
-            INVARIANT(a->type != LOCK_NONE && a->first <= a->last);
-            held++;
-            for (b = LIST_NEXT(a, of_file); b; b = LIST_NEXT(b, of_file))
-                check_pair(a, b);
-        }
+        INVARIANT(check_tree(&file->shared) + check_tree(&file->exclusive) == file->held);
+        held += file->held;
     }
     INVARIANT(held == table->held);
 }
