@@ -1,5 +1,6 @@
 cli_sources += files(
   'chain.c',
+  'cursor.c',
   'keep.c',
   'look.c',
   'make.c',

@@ -34,6 +34,7 @@ struct replay {
     const struct tree *before, *after;
     uint32_t newest; /* the archives that `before` lacks */
     int top, hold;
+    struct dir_cursor *cursor;
     struct edges removed, added;
 };
 
@@ -55,6 +56,13 @@ static bool close_after(int fd, bool good)
     if (!good)
         errno = number;
     return good && closed;
+}
+
+/* The caller closes it. -1 with errno. */
+static int open_directory(const struct replay *p, const struct tree_node *dir)
+{
+    const int fd = dir_cursor_open(p->cursor, dir);
+    return fd < 0 ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 0);
 }
 
 /* --- what differs --- */
@@ -143,7 +151,7 @@ static bool unlock_directories(const struct replay *p)
         const struct tree_node *was = p->before->dirs[i];
         if (i > 0 && !differs(p, was))
             continue;
-        const int dir = restore_open_directory(p->top, was);
+        const int dir = open_directory(p, was);
         good = dir >= 0 && fchmod(dir, 0700) == 0;
         if (good)
             remove_attributes(was, dir, ".");
@@ -157,7 +165,7 @@ static bool hold_file(const struct replay *p, const struct tree_node *node)
     const struct tree_node *was = earlier(p, node);
     if (!was || bt_is_dir(was))
         return true;
-    const int dir = restore_open_directory(p->top, was->dir);
+    const int dir = open_directory(p, was->dir);
     return close_after(dir, dir >= 0 && (linkat(dir, (const char *)was->name.data, p->hold,
                                                 held(was).text, 0) == 0 ||
                                          errno == EEXIST));
@@ -179,7 +187,7 @@ static bool remove_names(const struct replay *p)
     bool good = true;
     for (uint32_t i = p->removed.count; good && i-- > 0;) {
         const struct edge *edge = &p->removed.list[i];
-        const int dir = restore_open_directory(p->top, edge->dir);
+        const int dir = open_directory(p, edge->dir);
         if (dir >= 0 && bt_is_dir(edge->node) && earlier(p, edge->node))
             good = renameat(dir, edge->name, p->hold, held(edge->node).text) == 0;
         else
@@ -329,7 +337,7 @@ static bool add_names(const struct replay *p)
 {
     bool good = true;
     for (uint32_t i = 0; i < p->added.count && good; i++) {
-        const int dir = restore_open_directory(p->top, p->added.list[i].dir);
+        const int dir = open_directory(p, p->added.list[i].dir);
         good = close_after(dir, dir >= 0 && add_name(p, &p->added.list[i], dir));
     }
     return good;
@@ -348,7 +356,7 @@ static bool remove_hold(const struct replay *p)
 
 static bool finish_directory(const struct replay *p, const struct tree_node *node)
 {
-    const int dir = restore_open_directory(p->top, node);
+    const int dir = open_directory(p, node);
     if (node->torn)
         restore_tell(p->r, node, "the backup does not have all that was in it");
     if (dir >= 0)
@@ -384,11 +392,14 @@ enum err replay_run(struct restore *r, const struct chain *before, struct store_
                        .newest = all - known,
                        .top = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
     INVARIANT(all > known && p.before->dir_count && p.after->dir_count);
+    struct dir_cursor cursor = {.top = p.top};
+    p.cursor = &cursor;
     p.removed = edges_only_in(&p, p.before, p.after);
     p.added = edges_only_in(&p, p.after, p.before);
     r->handed_on = true; /* the earlier state's directories may have default ACLs */
     const bool good = close_after(p.top, p.top >= 0 && replay(&p));
     const int number = errno;
+    dir_cursor_free(&cursor);
     free(p.removed.list);
     free(p.added.list);
     r->files = 0;

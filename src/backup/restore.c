@@ -68,35 +68,7 @@ static const char *name_of(const struct tree_node *node)
  * (RS1). */
 static int open_dir(struct restore *r, const struct tree_node *dir)
 {
-    const struct tree_node *way[DEPTH_MAX];
-    uint32_t count = 0;
-    if (!dir)
-        return r->top;
-    if (dir == r->at)
-        return r->fd;
-    if (r->fd >= 0)
-        close(r->fd);
-    r->at = NULL;
-    r->fd = -1;
-    for (const struct tree_node *node = dir; node; node = node->dir) {
-        if (count == DEPTH_MAX) {
-            errno = ENAMETOOLONG;
-            return -1;
-        }
-        if (node->name.len)
-            way[count++] = node;
-    }
-    r->fd = openat(r->top, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    while (count-- > 0 && r->fd >= 0) {
-        int inner =
-            openat(r->fd, name_of(way[count]), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-        int number = errno;
-        close(r->fd);
-        r->fd = inner;
-        errno = number;
-    }
-    r->at = r->fd >= 0 ? dir : NULL;
-    return r->fd;
+    return dir_cursor_open(&r->cursor, dir);
 }
 
 /* The directory that it belongs into; -1: that is not there, which has been told (RS2). */
@@ -532,8 +504,6 @@ static enum err restore_all(struct restore *r)
 enum err restore_run(struct restore *r, struct store_error *error)
 {
     bool made;
-    r->fd = -1;
-    r->at = NULL;
     snprintf(r->draft, sizeof r->draft, DRAFT "%d", (int)getpid());
     r->top = open_named_directory(r->dir, &made);
     if (r->top < 0) {
@@ -541,11 +511,11 @@ enum err restore_run(struct restore *r, struct store_error *error)
         return err_say(error, err_from_errno(number), "%.300s cannot be %s: %s.", r->dir,
                        number == ENOENT ? "made" : "used", open_error(number));
     }
+    r->cursor = (struct dir_cursor){.top = r->top};
     note_acl(r, r->top);
     set_marker(r);
     enum err err = restore_all(r);
-    if (r->fd >= 0)
-        close(r->fd);
+    dir_cursor_free(&r->cursor);
     if (syncfs(r->top) != 0 && err == OK)
         err = err_from_errno(errno);
     close(r->top);
@@ -608,12 +578,6 @@ uint64_t restore_total(const struct tree *tree)
     return total;
 }
 
-int restore_open_directory(int top, const struct tree_node *dir)
-{
-    INVARIANT(dir != NULL);
-    return open_dir(&(struct restore){.top = top, .fd = -1}, dir);
-}
-
 bool restore_is_into_empty(struct restore *r)
 {
     int top = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -628,7 +592,7 @@ bool restore_is_into_empty(struct restore *r)
 void restore_each_existing(struct restore *r, void (*each)(void *ctx, const char *path), void *ctx)
 {
     const struct tree *tree = &r->chain->tree;
-    struct restore look = {.top = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), .fd = -1};
+    struct dir_cursor look = {.top = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
     char path[HOME_PATH_MAX];
     if (look.top < 0)
         return;
@@ -640,13 +604,12 @@ void restore_each_existing(struct restore *r, void (*each)(void *ctx, const char
             node.dir = (struct tree_node *)(uintptr_t)tree->links[i - tree->file_count].dir;
             node.name = tree->links[i - tree->file_count].name;
         }
-        int dir = open_dir(&look, node.dir);
+        int dir = dir_cursor_open(&look, node.dir);
         if (dir < 0 || !exists(dir, name_of(&node)))
             continue;
         print_path(&node, path, sizeof path);
         each(ctx, path);
     }
-    if (look.fd >= 0)
-        close(look.fd);
+    dir_cursor_free(&look);
     close(look.top);
 }

@@ -16,6 +16,7 @@
 #define PACTFS_CLI_BACKUP_RESTORE_H
 
 #include "backup/chain.h"
+#include "backup/cursor.h"
 
 struct restore {
     /* in */
@@ -38,8 +39,8 @@ struct restore {
     bool marked;     /* the marker is there */
     bool resumes;    /* it is that of an earlier run */
     bool full;       /* a directory or a link did not fit */
-    int top, fd;     /* fd: of `at`, or -1 */
-    const struct tree_node *at;
+    int top;
+    struct dir_cursor cursor;
     bool handed_on; /* a directory that was there gives what is made in it an ACL */
 };
 
@@ -54,8 +55,6 @@ void restore_each_existing(struct restore *restore, void (*each)(void *ctx, cons
                            void *ctx);
 /* The bytes of data in the reached files of a tree. */
 uint64_t restore_total(const struct tree *tree);
-/* Opens a restored directory below `top`, without following links. -1 with errno. */
-int restore_open_directory(int top, const struct tree_node *dir);
 
 /* --- for replay.c; failures are told --- */
 

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "admin/wait.h"
-#include "backup/restore.h"
+#include "backup/cursor.h"
 #include "backup/source.h"
 #include "core/base/assert.h"
 #include "core/contract/pages.h"
@@ -271,7 +271,7 @@ int settings_apply_labels(const json_t *settings, const struct place *place)
 }
 
 /* 0, or an errno. A directory may be younger than the state that the backup has. */
-static int apply_quota(const json_t *quota, const struct tree *tree, int top)
+static int apply_quota(const json_t *quota, const struct tree *tree, struct dir_cursor *cursor)
 {
     char name[64] = QUOTA_ATTRIBUTE, value[64];
     const char *type = answer_text(quota, "type");
@@ -284,12 +284,10 @@ static int apply_quota(const json_t *quota, const struct tree *tree, int top)
         snprintf(name, sizeof name, QUOTA_ATTRIBUTE ".%.8s.%llu", type, id);
     snprintf(value, sizeof value, "bytes=%llu files=%llu", answer_number(quota, "bytes"),
              answer_number(quota, "files"));
-    int fd = restore_open_directory(top, dir), error = fd < 0 ? errno : EBUSY;
+    int fd = dir_cursor_open(cursor, dir), error = fd < 0 ? errno : EBUSY;
     for (struct wait wait = {.interval_ms = 100, .deadline_ms = (uint64_t)CELL_WORK_MS};
          error == EBUSY && wait_next(&wait);) /* while the quota above it is being counted */
         error = fsetxattr(fd, name, value, strlen(value), 0) == 0 ? 0 : errno;
-    if (fd >= 0)
-        close(fd);
     return error;
 }
 
@@ -302,11 +300,13 @@ int settings_apply_quotas(const json_t *settings, const struct tree *tree, const
     int top = open(mount, O_RDONLY | O_DIRECTORY | O_CLOEXEC), error = 0;
     if (top < 0)
         return complain("%s cannot be opened: %s", mount, strerror(errno));
+    struct dir_cursor cursor = {.top = top};
     for (size_t i = 0; i < count; i++) {
-        int one = apply_quota(json_array_get(quotas, i), tree, top);
+        int one = apply_quota(json_array_get(quotas, i), tree, &cursor);
         failed += one != 0;
         error = one ? one : error;
     }
+    dir_cursor_free(&cursor);
     if (count && fsync(top) != 0) {
         failed = count;
         error = errno;

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """Backups of a local volume: whole and what has changed, restored to the byte by PactFS and without it, sealed, damaged, cut short."""
+import ctypes
 import fcntl
 import glob
 import json
@@ -198,6 +199,30 @@ class Backup(volume.Case):
         restored = tree(where)
         for path in ('d', 'd/e', 'd/file', 'd/fifo'):
             self.assertEqual(restored[path], expected[path], path)
+
+    def test_deep_branches(self):
+        """Their paths exceed PATH_MAX. The restore does not walk down from the top for each directory."""
+        depth, in_open, in_close = 4200, 0x20, 0x10
+        self.up()
+        for branch in 'ab':
+            at = os.open(self.mount, os.O_RDONLY)
+            for _ in range(depth):
+                os.mkdir(branch, dir_fd=at)
+                above, at = at, os.open(branch, os.O_RDONLY, dir_fd=at)
+                os.close(above)
+            os.symlink('end', 'link', dir_fd=at)
+            os.close(at)
+        self.backup()
+        where = os.path.join(self.top, 'deep')
+        os.mkdir(where)
+        self.addCleanup(subprocess.run, ['rm', '-rf', where], check=True)
+        libc = ctypes.CDLL(None)
+        with os.fdopen(libc.inotify_init1(os.O_NONBLOCK), 'rb', buffering=0) as events:
+            self.assertGreater(libc.inotify_add_watch(events.fileno(), os.fsencode(where), in_open | in_close), 0)
+            self.good('backup', 'restore', self.target, where)
+            self.assertLess(len(events.read(1 << 20)), 200 * 32)  # an event takes 16 or 32 bytes
+        found = subprocess.run(['find', where, '-type', 'l', '-printf', '%d %l\n'], stdout=subprocess.PIPE, text=True, check=True)
+        self.assertEqual(found.stdout, f'{depth + 1} end\n' * 2)
 
     def test_names_are_bytes(self):
         """Of files, and of the home. A terminal obeys none of them."""

@@ -137,6 +137,7 @@ static enum err reach(struct tree *tree, struct tree_node *dir, const struct bac
     }
     node->reached = true;
     node->dir = dir;
+    node->depth = (dir ? dir->depth : 0) + (name->name.len > 0);
     node->name = name->name;
     if (bt_is_dir(node)) {
         tree->dirs = grow(tree->dirs, tree->dir_count, &tree->dir_room, sizeof(void *));
@@ -184,19 +185,35 @@ static int by_inode(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
+/* Depth first, so that each directory is near the one before it. */
+static enum err reach_below(struct tree *tree)
+{
+    uint32_t *stack = NULL, count = 0, room = 0; /* places in `dirs` */
+    enum err err = OK;
+    for (uint32_t stacked = 0; stacked < tree->dir_count || count > 0;) {
+        for (uint32_t i = tree->dir_count; i > stacked; i--) {
+            stack = grow(stack, count, &room, sizeof *stack);
+            stack[count++] = i - 1;
+        }
+        stacked = tree->dir_count;
+        struct tree_node *dir = tree->dirs[stack[--count]];
+        for (const struct tree_part *part = dir->first; part; part = part->next)
+            for (uint32_t k = 0; k < part->count; k++)
+                if (reach(tree, dir, &part->names[k]) != OK)
+                    err = ERR_CORRUPT;
+    }
+    free(stack);
+    return err;
+}
+
 enum err bt_reach(struct tree *tree, const char *path)
 {
     struct backup_name top;
     enum err err = find_top(tree, path, &top);
     if (err == OK)
         err = reach(tree, NULL, &top);
-    for (uint32_t i = 0; i < tree->dir_count; i++) {
-        struct tree_node *dir = tree->dirs[i];
-        for (const struct tree_part *part = dir->first; part; part = part->next)
-            for (uint32_t k = 0; k < part->count; k++)
-                if (reach(tree, dir, &part->names[k]) != OK)
-                    err = ERR_CORRUPT;
-    }
+    if (reach_below(tree) != OK)
+        err = ERR_CORRUPT;
     if (tree->file_count)
         qsort(tree->files, tree->file_count, sizeof(void *), by_inode);
     return err;

@@ -25,6 +25,7 @@ struct tree_node {
     bool torn;             /* the backup could not read all of its data */
     bool reached;          /* it has a name: those that follow are set */
     bool left_out;         /* free for whoever restores: it is not there */
+    uint32_t depth;        /* the names in its path, from the top of what was asked for */
     struct tree_node *dir; /* NULL: the top of what was asked for */
     struct bytes name;     /* ended by a NUL */
 };
@@ -42,7 +43,7 @@ struct tree {
     struct tree_node *latest; /* the ITEM that was added last; NULL: it does not count (BT1) */
     uint64_t latest_ino;
     /* bt_reach */
-    struct tree_node **dirs; /* each behind the one that it is in */
+    struct tree_node **dirs; /* each behind the one that it is in; subtrees stay together */
     uint32_t dir_count, dir_room;
     struct tree_node **files; /* all that are no directories, by inode */
     uint32_t file_count, file_room;
