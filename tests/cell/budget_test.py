@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""One call on a deep tree or a huge file takes little memory, in the mount and in the nodes."""
+"""One call on a deep tree or a huge file takes little memory, in the mount and in the nodes. So does an empty replica."""
 import os
 import re
 
@@ -11,9 +11,9 @@ BLOCKS = 30000
 GROWTH_MIB = 24  # a rerun for each ancestor takes 150 MiB, and all the blocks in one step 40
 
 
-def peak_mib(pid):
+def memory_mib(pid, kind='VmHWM'):
     with open(f'/proc/{pid}/status', encoding='ascii') as status:
-        return int(re.search(r'VmHWM:\s*(\d+)', status.read())[1]) >> 10
+        return int(re.search(kind + r':\s*(\d+)', status.read())[1]) >> 10
 
 
 def sync(path):
@@ -23,18 +23,17 @@ def sync(path):
 
 
 class Budget(cell.Mounting):
-    def mounted(self, preset, nodes=1, text=''):
+    def mounted(self, preset, nodes=1):
         self.cell_of(nodes)
-        cell.run(cell.PACTFS, 'volume', 'create', 'v', '--contract', preset, f'replicas={nodes}', *text.split(),
-                 '--home', self.nodes[0].home)
+        cell.run(cell.PACTFS, 'volume', 'create', 'v', '--contract', preset, f'replicas={nodes}', '--home', self.nodes[0].home)
         return self.mount(self.nodes[0]).where
 
     def assert_cheap(self, call):
         processes = {node.name: node.process.pid for node in self.nodes} | {'the mount': self.mounts[0].process.pid}
-        before = {name: peak_mib(pid) for name, pid in processes.items()}
+        before = {name: memory_mib(pid) for name, pid in processes.items()}
         call()
         for name, pid in processes.items():
-            self.assertLess(peak_mib(pid) - before[name], GROWTH_MIB, name)
+            self.assertLess(memory_mib(pid) - before[name], GROWTH_MIB, name)
 
     def move_to_the_bottom(self, top):
         os.mkdir(f'{top}/moved')
@@ -63,6 +62,14 @@ class Budget(cell.Mounting):
         self.assert_cheap(lambda: (os.truncate(path, 1), sync(path)))
         with open(path, 'rb') as file:
             self.assertEqual(file.read(), b'x')
+
+    def test_empty_replicas(self):
+        node, count = self.first(), 12
+        before = memory_mib(node.process.pid, 'RssAnon')
+        for number in range(count):
+            self.volume(f'v{number}', replicas=1)
+            self.wait_for('the replica is open', lambda name=f'v{number}': self.members(name))
+        self.assertLess(memory_mib(node.process.pid, 'RssAnon') - before, count)
 
 
 if __name__ == '__main__':
