@@ -17,6 +17,7 @@
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "admin/mounts.h"
 #include "admin/resolve.h"
@@ -46,6 +47,7 @@ struct attempt {
     struct txn_proxy proxy;
     struct txn_holder holder;
     uint32_t number; /* from 0 */
+    uint32_t took_ms; /* the last one that has ended; at least 1 */
 };
 
 /* Between all processes of all attempts. */
@@ -98,7 +100,7 @@ static int transact(struct attempt *attempt)
 {
     struct mounting_transaction *transaction = &attempt->transaction;
     struct store_error *error = &transaction->end->error;
-    transaction->alone = attempt->number >= ALONE_AFTER;
+    transaction->lost_ms = attempt->number >= ALONE_AFTER ? attempt->took_ms : 0;
     if (attempt->proxy.count) {
         setenv(TRANSACTION_VARIABLE, attempt->proxy.mounts[0].point, 1);
         txn_proxy_run(&attempt->proxy, &attempt->command, transaction);
@@ -140,6 +142,7 @@ static void try(struct attempt *attempt)
     struct mounting_end *end = attempt->transaction.end;
     struct txn_worker *worker = &attempt->command.worker;
     int lifeline[2] = {-1, -1};
+    const uint64_t began_ns = uv_hrtime();
     end->outcome = TRANSACTION_NOT_BEGUN;
     end->status = 0;
     end->error.text[0] = 0;
@@ -158,6 +161,8 @@ static void try(struct attempt *attempt)
         return;
     }
     await_processes(lifeline);
+    const uint64_t took_ms = (uv_hrtime() - began_ns) / 1000000;
+    attempt->took_ms = took_ms < UINT32_MAX ? (uint32_t)took_ms + 1 : UINT32_MAX;
     txn_worker_end(worker);
     running = 0;
     const int status = process_wait(pid);
@@ -191,9 +196,13 @@ static int report(const struct mounting_end *end, uint32_t tries)
         INVARIANT(end->status != 0);
         return WIFEXITED(end->status) ? WEXITSTATUS(end->status) : 128 + WTERMSIG(end->status);
     case TRANSACTION_OVERTAKEN:
-        complain("transaction rolled back: it conflicted with other writers (%u of %u attempts). "
-                 "Try again, or use --retry",
-                 tries, tries);
+        complain(
+            "transaction rolled back: it conflicted with other writers (%u of %u attempts). %s",
+            tries, tries,
+            tries > ALONE_AFTER
+                ? "Precedence did not help; it lasts at most ten times the contract's failover. "
+                  "Shorten the command, or pause the other writers"
+                : "Try again, or use --retry");
         return EXIT_AGAIN;
     case TRANSACTION_GONE:
         complain("transaction rolled back: the primary changed. Try again");
@@ -202,7 +211,7 @@ static int report(const struct mounting_end *end, uint32_t tries)
         return complain("transaction rolled back: it is too large. Split it; "
                         "docs/advanced/transactions.md has the limits");
     case TRANSACTION_TIMED_OUT:
-        complain("transaction rolled back: the command took longer than --timeout");
+        complain("transaction rolled back: it took longer than --timeout");
         return EXIT_TIMEOUT;
     case TRANSACTION_REFUSED:
         return complain("transaction rolled back: %s%s", err_text(end->err),

@@ -142,6 +142,38 @@ class Transactions(Mounting):
         return seen
 
 
+class Bounds(Mounting):
+    """Transactions that read much, take long, or wait."""
+    txn = Transactions.txn
+
+    def setUp(self):
+        super().setUp()
+        self.volume('v', 'failover = 1s\n', replicas=1, node=self.first())
+        self.at = [self.mount(self.nodes[0]).where for _ in range(2)]
+
+    def test_validation_in_steps_sees_a_new_name(self):
+        a, b = self.at
+        os.mkdir(f'{a}/listed')
+        script = 'i=0; while [ $((i += 1)) -le 17000 ]; do test -e absent$i; done; ls listed > names; '
+        self.txn(a, 'sh', '-c', script + outside('touch "$0/listed/new"'), b, code=75)
+        self.assertEqual(os.listdir(b), ['listed'])
+        self.txn(a, 'sh', '-c', script + 'true')
+        self.assertEqual(sorted(os.listdir(b)), ['listed', 'names'])
+
+    def test_timeout_covers_the_wait_for_a_silent_client(self):
+        a, b = self.at
+        os.mkdir(f'{b}/theirs')
+        os.mknod(f'{b}/theirs/draft')
+        os.kill(self.mounts[1].process.pid, signal.SIGSTOP)
+        try:
+            done = subprocess.run([PACTFS, 'txn', '--timeout', '1', a, '--', 'touch', f'{self.top}/ran'], capture_output=True, text=True,
+                                  timeout=120, check=False)
+        finally:
+            os.kill(self.mounts[1].process.pid, signal.SIGCONT)
+        self.assertEqual(done.returncode, 124, done.stderr)
+        self.assertFalse(os.path.exists(f'{self.top}/ran'))
+
+
 class Locking(Transactions):
     """The same money, when transactions lock what they read."""
     CONTRACT, RETRY = 'isolate = 2pl\n', 1000  # of two that wait for each other one is ended

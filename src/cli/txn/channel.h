@@ -26,7 +26,7 @@ enum txn_kind { TXN_BEGIN = 1, TXN_ENTER, TXN_STOP, TXN_ENDED, TXN_OUTCOME };
 /* It is sent as it is. Any bytes are a message, and the receiver ends its texts. */
 struct txn_message {
     uint32_t version, kind;
-    uint32_t timeout_s, alone;     /* BEGIN: as in mounting_transaction */
+    uint32_t timeout_s, lost_ms;   /* BEGIN: as in mounting_transaction */
     uint32_t finished;             /* ENDED: the supervisor has exited with 0 */
     int32_t status, signal;        /* ENDED: as in mounting_end */
     uint32_t outcome, err, parted; /* OUTCOME: likewise */

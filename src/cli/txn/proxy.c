@@ -82,7 +82,7 @@ static int begin(const struct txn_proxy *proxy, const struct mounting_transactio
 {
     struct txn_message message = {.kind = TXN_BEGIN,
                                   .timeout_s = (uint32_t)((transaction->timeout_ms + 999) / 1000),
-                                  .alone = transaction->alone};
+                                  .lost_ms = transaction->lost_ms};
     struct txn_files files = {.count = proxy->count + 1};
     for (uint32_t i = 0; i < files.count; i++)
         if ((files.fds[i] = open(i ? proxy->mounts[i - 1].point : "/", O_PATH | O_CLOEXEC)) < 0)

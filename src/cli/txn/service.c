@@ -208,7 +208,7 @@ static void serve(struct service *s)
     int start[2];
     INVARIANT(s->places.count > 0);
     struct mounting_transaction transaction = {.timeout_ms = s->begin.timeout_s * UINT64_C(1000),
-                                               .alone = s->begin.alone != 0,
+                                               .lost_ms = s->begin.lost_ms,
                                                .others = s->places.items + 1,
                                                .other_count = s->places.count - 1,
                                                .end = s->end,

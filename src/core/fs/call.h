@@ -81,8 +81,8 @@ enum err fs_inherit(struct fs_call *call);
 /* snapshots.c: whichever it is, on the list of snapshots. */
 enum err fs_snapshots(struct fs_call *call);
 
-/* commit.c: is what the transaction has read as it was? Looks at `most` objects at least, from
- * number *from on, and moves *from on behind them; UINT32_MAX: at all, and at what it has listed.
+/* commit.c: is what the transaction has read as it was? Looks at about `most` objects, from
+ * the read or listing number *from on, and moves *from behind them; UINT32_MAX: none is left.
  * ABORTED: no. */
 enum err fs_validate(struct fs_call *call, uint32_t *from, uint32_t most);
 /* For a write of a transaction that is validated and has its locks: adds the counts of the names

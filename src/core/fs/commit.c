@@ -36,7 +36,8 @@ bool fs_made(const uint64_t *made, uint32_t count, uint64_t ino)
 
 struct validation {
     struct fs_call *call;
-    uint32_t skip, left;
+    uint32_t from, at; /* among the objects that were read, and then the ranges */
+    uint32_t left;     /* objects that this step may look at */
     enum err err; /* ABORTED as soon as something differs; NEED while something lacks */
 };
 
@@ -169,14 +170,10 @@ static bool object_is_same(void *ctx, const struct object_key *key, struct stamp
     struct validation *v = ctx;
     struct object_version now = {0};
     struct dir_versions dir;
-    if (v->skip) {
-        v->skip--;
-        return true;
-    }
-    if (is_own(v, key))
-        return true;
-    if (!v->left)
+    if (v->at >= v->from && !v->left)
         return false;
+    if (v->at++ < v->from || is_own(v, key))
+        return true;
     v->left--;
     enum err err = ws_get(v->call->ws, *key, &now);
     bool absent = stamp_compare(stamp, STAMP_ZERO) == 0 && !now.present;
@@ -200,8 +197,11 @@ static bool range_is_same(void *ctx, const struct ws_need *range, const struct w
     struct validation *v = ctx;
     struct ws_scan now = {0};
     struct ws_range asked = {range->key.kind, range->key.ino, range->from, range->to, range->limit};
-    if (is_own(v, &range->key))
+    if (v->at >= v->from && !v->left)
+        return false;
+    if (v->at++ < v->from || is_own(v, &range->key))
         return true;
+    v->left -= was->count < v->left ? was->count + 1 : v->left;
     enum err err = ws_scan(v->call->ws, &asked, &now);
     return judge(v, err, err == OK && same_objects(was, &now));
 }
@@ -209,15 +209,14 @@ static bool range_is_same(void *ctx, const struct ws_need *range, const struct w
 enum err fs_validate(struct fs_call *call, uint32_t *from, uint32_t most)
 {
     struct workspace *work = call->op->work->ws;
-    struct validation v = {.call = call, .skip = *from, .left = most, .err = OK};
+    struct validation v = {.call = call, .from = *from, .left = most, .err = OK};
     if (MUTANT(commit_unvalidated)) {
         *from = UINT32_MAX;
         return OK;
     }
-    bool all = ws_each_read(work, object_is_same, &v);
-    if (all && (v.err == OK || v.err == ERR_NEED))
-        ws_each_scan(work, range_is_same, &v);
-    *from = all ? UINT32_MAX : *from + most;
+    const bool all =
+        ws_each_read(work, object_is_same, &v) && ws_each_scan(work, range_is_same, &v);
+    *from = all ? UINT32_MAX : v.at;
     return v.err;
 }
 

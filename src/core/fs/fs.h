@@ -146,7 +146,8 @@ enum {
     FS_RENAME_EXCHANGE = 2,
     FS_RENAME_WHITEOUT = 4, /* leaves a character device 0:0 in its place: to an overlay, a name
                                that was removed */
-    FS_BEGIN_ALONE = 1,     /* it has lost too often: others' changes wait for a while */
+    FS_BEGIN_ALONE = 1,     /* it has lost too often: others' changes wait for a while. length: the
+ milliseconds that its last attempt took, or 0 */
     FS_BEGIN_JOINT = 2, /* it goes over several volumes: value: them, 16 bytes each; now: the same
                            for all */
     FS_PREPARE_COMMITS = 1, /* it is decided: it takes effect */

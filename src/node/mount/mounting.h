@@ -69,7 +69,7 @@ struct mounting_transaction {
     pid_t supervisor;    /* a child, which runs the command: cli/txn/supervisor.h */
     int start_fd;        /* a byte here lets it begin */
     uint64_t timeout_ms; /* 0: none */
-    bool alone;          /* it lost too often */
+    uint32_t lost_ms;    /* it lost too often, and the last attempt took so long; else 0 */
     const struct mounting_place
         *others; /* more volumes of the same cell, at most MOUNTING_OTHERS */
     uint32_t other_count;

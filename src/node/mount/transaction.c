@@ -62,8 +62,15 @@ static void end_command(struct mounting *mounting)
 static void too_long(uv_timer_t *timer)
 {
     struct mounting *mounting = timer->data;
-    mounting->transacting->timed_out = true;
+    struct transacting *t = mounting->transacting;
+    if (t->command == COMMAND_WAITS && mounting->stopping)
+        return;
+    t->timed_out = true;
     end_command(mounting);
+    if (t->command == COMMAND_WAITS) { /* for a silent client, or for other transactions */
+        end_of(mounting)->outcome = TRANSACTION_TIMED_OUT;
+        mounting_fail(mounting);
+    }
 }
 
 static void on_child(uv_signal_t *handle, int number)
@@ -93,8 +100,6 @@ static void run(struct mounting *mounting)
         return;
     }
     t->command = COMMAND_RUNS;
-    if (transaction->timeout_ms)
-        uv_timer_start(&t->limit, too_long, transaction->timeout_ms, 0);
 }
 
 bool transacting_signal(struct mounting *mounting, int number)
@@ -221,11 +226,12 @@ static void begin(struct mounting *mounting)
     t->views = zalloc(joint->count * sizeof *t->views);
     for (uint32_t i = 0; i < joint->count; i++) {
         txn_view_init(&t->views[i], &joint->parts[i].isolated, env->ops->wall_ns(env));
+        joint->parts[i].isolated.attempt_ms = mounting->options->transaction->lost_ms;
         joint->parts[i].isolated.lost = lost;
         joint->parts[i].isolated.lost_ctx = mounting;
     }
     t->joined = true;
-    joint_begin(joint, mounting->options->transaction->alone, begun, mounting);
+    joint_begin(joint, mounting->options->transaction->lost_ms != 0, begun, mounting);
 }
 
 void transacting_begin(struct mounting *mounting)
@@ -235,6 +241,8 @@ void transacting_begin(struct mounting *mounting)
     INVARIANT(uv_signal_init(&mounting->loop, &t->child) == 0);
     INVARIANT(uv_timer_init(&mounting->loop, &t->limit) == 0);
     t->child.data = t->limit.data = mounting;
+    if (mounting->options->transaction->timeout_ms)
+        uv_timer_start(&t->limit, too_long, mounting->options->transaction->timeout_ms, 0);
     other_volumes_reach(mounting, begin);
 }
 

@@ -25,8 +25,9 @@ struct bulk {
     struct cluster_agent *agent;
     struct executor *executor;
     struct request request;
-    uint32_t files;
+    uint32_t files, reads;
     bool is_over; /* the awaited call */
+    enum err expected; /* of it */
     enum err err; /* of the transaction */
 };
 
@@ -54,7 +55,7 @@ static void await(struct bulk *b, const char *what, const enum err *err)
     if (!cluster_wait(b->cluster, has_ended, run->scenario->heal_ns)) {
         run_broken(run, "progress", "the bulk program waits for %s", what);
         remote_give_up(b->agent->stack.remote);
-    } else if (*err != OK) {
+    } else if (*err != b->expected) {
         run_broken(run, "error", "the bulk program gets %s from %s", err_name(*err), what);
     }
     b->is_over = false;
@@ -152,6 +153,17 @@ static void settled(void *ctx, enum err err)
     b->is_over = true;
 }
 
+static void look_up_absent_names(struct bulk *b, uint64_t dir)
+{
+    b->expected = ERR_NOENT;
+    for (uint32_t i = 0; i < b->reads; i++) {
+        char name[NAME_SIZE];
+        (void)snprintf(name, sizeof name, "no%u", i);
+        perform(b, (struct fs_op){.code = FS_LOOKUP, .ino = dir, .name = bytes_from(name)});
+    }
+    b->expected = OK;
+}
+
 /* False: it was aborted, as when the store forgets a deletion that it has read. */
 static bool create_in_transaction(struct bulk *b, uint64_t dir, bool may_abort)
 {
@@ -161,6 +173,7 @@ static bool create_in_transaction(struct bulk *b, uint64_t dir, bool may_abort)
     isolated_begin(&isolated, false, settled, b);
     await(b, "its transaction", &b->err);
     b->executor = &isolated.executor;
+    look_up_absent_names(b, dir);
     create_files(b, dir);
     b->executor = own;
     if (!is_broken(b)) {
@@ -263,6 +276,7 @@ bool bulk_run(struct cluster *cluster)
     if (!files)
         return true;
     struct bulk b = {.cluster = cluster, .files = (uint32_t)files};
+    b.reads = (uint32_t)scenario_option_number(scenario, "bulk-reads", 0);
     b.agent = &cluster->agents[cluster->agent_count - 1];
     b.executor = agent_executor(b.agent);
     sim_charge_work(cluster_run(cluster)->sim, WORK_NS);

@@ -137,7 +137,7 @@ static const char *const option_keys[] = {
     "watchers-ms",     "feed-events",    "lock-files-ms", "unseen-view",     "obstacles",
     "deleted",         "savers-open-ms", "bulk-files",    "resize-ms",       "recache",
     "resets",          "skew-ms",        "barriers-ms",   "registry-ms",     "suspend",
-    "bulk-depth",      "bulk-blocks",
+    "bulk-depth",      "bulk-blocks",    "bulk-reads",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 

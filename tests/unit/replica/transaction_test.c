@@ -630,6 +630,51 @@ static void nobody_waits_longer_than_for_a_failover(void **state)
     assert_int_equal(commit(m), ERR_ABORTED);
 }
 
+/* T5: a writer asks for what the transaction has read. Returns how many times FAILOVER / 2 it waits
+ * while the transaction's client goes on reading (or is silent), up to `most`. */
+static uint32_t wait_behind(struct manager *m, uint64_t attempt_ns, bool is_silent, uint32_t most)
+{
+    const struct fs_op alone = {
+        .code = FS_BEGIN, .flags = FS_BEGIN_ALONE, .length = attempt_ns / MS};
+    const uint64_t a = make(m, 0, "a");
+    struct message reply;
+    uint32_t waited = 0;
+    assert_int_equal(with(m, TXN, alone), OK);
+    content(m, TXN, a, "");
+    assert_int_equal(with(m, TXN, named(FS_MKDIR, "mine")), OK);
+    struct asked other = ask_for(0, written(a, "other", 0));
+    manager_ask(m, &other);
+    for (; waited < most && !manager_reply(m, &other, &reply); waited++) {
+        struct asked alive = ask_for(TXN, (struct fs_op){.code = FS_GETATTR, .ino = a});
+        if (!is_silent)
+            manager_ask(m, &alive);
+        manager_pass(m, FAILOVER / 2);
+    }
+    return waited;
+}
+
+static void a_long_one_keeps_its_precedence(void **state)
+{
+    assert_int_equal(wait_behind(*state, 3 * FAILOVER, false, 10), 10);
+    assert_int_equal(commit(*state), OK);
+}
+
+static void precedence_is_bounded(void **state)
+{
+    assert_in_range(wait_behind(*state, 9 * FAILOVER, false, 30), 20, 22);
+    assert_int_equal(commit(*state), ERR_ABORTED);
+}
+
+static void a_hopeless_one_gets_no_long_precedence(void **state)
+{
+    assert_in_range(wait_behind(*state, 11 * FAILOVER, false, 30), 2, 3);
+}
+
+static void a_silent_one_loses_its_precedence(void **state)
+{
+    assert_in_range(wait_behind(*state, 5 * FAILOVER, true, 30), 2, 5);
+}
+
 int transactions_run(void)
 {
 #define L(name) cmocka_unit_test_setup_teardown(name, set_up_locking, tear_down)
@@ -645,6 +690,13 @@ int transactions_run(void)
         T(ends_while_a_repeated_read_is_under_way),
         T(ends_with_the_reign),
         T(others_wait_for_one_that_is_alone),
+        T(a_long_one_keeps_its_precedence),
+        L(a_long_one_keeps_its_precedence),
+        O(a_long_one_keeps_its_precedence),
+        T(precedence_is_bounded),
+        L(precedence_is_bounded),
+        T(a_hopeless_one_gets_no_long_precedence),
+        T(a_silent_one_loses_its_precedence),
         T(one_that_is_too_large),
         W(one_that_writes_ahead),
         W(large_commit_is_answered_after_its_steps),

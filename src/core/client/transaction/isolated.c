@@ -130,6 +130,7 @@ static void ask(struct isolated *isolated, enum fs_code code, uint32_t flags,
     request->op.flags = flags;
     request->op.value = participants;
     request->op.now = code == FS_BEGIN ? isolated->began : 0;
+    request->op.length = code == FS_BEGIN ? isolated->attempt_ms : 0;
     request->done = answered;
     request->ctx = isolated;
     if (isolated->executor.inner->ops->execute(isolated->executor.inner, request))

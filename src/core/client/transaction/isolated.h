@@ -29,6 +29,7 @@ struct isolated {
     enum err broken;      /* why it cannot commit any more, or OK */
     bool used, changed;
     bool repeatable;       /* in, for isolated_begin: core/txn/repeatable.h */
+    uint32_t attempt_ms;   /* in, for one that begins alone: how long its last attempt took; or 0 */
     bool locks;            /* it holds one outside: I4 */
     bool parted;           /* it has committed, and may be undone yet (request.h) */
     uint32_t commit_flags; /* FS_COMMIT_* */

@@ -19,7 +19,8 @@
  *       once; one that comes too late (timestamp) is. Whoever has lost too often goes before
  *       others.
  *   Y4  A single operation waits for timing.failover at most: then whoever is in its way is
- *       aborted. A transaction waits for others PATIENCE times as long; then it is aborted itself.
+ *       aborted, unless that has precedence (T5 of transaction.c). A transaction waits for others
+ *       PATIENCE times as long; then it is aborted itself.
  *   Y5  One whose client was not heard of for timing.silence is aborted.
  *   Y6  One that goes over several volumes, and waits for another that is prepared, does so for a
  *       moment only: that one may be waiting for it elsewhere, where it is not prepared yet.
@@ -333,7 +334,7 @@ void schedule_leave(struct call *call)
 
 static void give_way(struct transaction *t)
 {
-    if (t->closing) /* it ends by itself */
+    if (t->closing || transaction_has_precedence(t)) /* it ends by itself */
         return;
     MARK(transaction_in_the_way);
     transaction_abort(t);

@@ -562,19 +562,26 @@ static struct stamp leader_need(struct call *call)
     return locks_execute(call, need);
 }
 
+const char *call_machine(const struct call *call, char name[RM_MACHINE_NAME])
+{
+    const struct clients *c = call->clients;
+    name[0] = 0;
+    if (c->machine && call->kind != CALL_OWN)
+        c->machine(c->served_ctx, call->from, name);
+    return name[0] ? name : "unknown";
+}
+
 static void tell_overrun(const struct call *call)
 {
     const struct request *request = &call->request;
-    const struct clients *c = call->clients;
-    char machine[RM_MACHINE_NAME] = "";
+    char machine[RM_MACHINE_NAME];
     if (!request_overran(request))
         return;
-    if (c->machine && call->kind != CALL_OWN)
-        c->machine(c->served_ctx, call->from, machine);
     const bool reintegrates =
         request->op.code == FS_WRITE && (request->op.flags & FS_WRITE_CHANGES);
-    tell(c->group, BUDGET_REFUSAL, reintegrates ? "reintegration" : fs_code_name(request->op.code),
-         machine[0] ? machine : "unknown");
+    tell(call->clients->group, BUDGET_REFUSAL,
+         reintegrates ? "reintegration" : fs_code_name(request->op.code),
+         call_machine(call, machine));
 }
 
 void call_executed(struct call *call)

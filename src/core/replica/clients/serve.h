@@ -18,6 +18,7 @@
 #include "core/replica/clients/suspension.h"
 #include "core/replica/clients/write_back.h"
 #include "core/replica/execute.h"
+#include "core/replica/manager.h"
 #include "core/wire/message.h"
 
 #define SLOTS_MAX    256u /* of a session */
@@ -139,6 +140,8 @@ bool serve_tells(const struct call *call);
 void serve_count_activity(struct call *call); /* for `pactfs top` and the metrics */
 /* Answers a request, or a renewal, with an error alone. */
 void serve_refuse(struct clients *c, uint32_t to, const struct message *about, enum err err);
+/* The name of the call's client, for the log. It may be in `name`. */
+const char *call_machine(const struct call *call, char name[RM_MACHINE_NAME]);
 /* One that was never asked before, by whoever has this slot (NULL: it is not remembered). */
 void serve_new(struct call *call, struct slot *slot, const struct message *message);
 /* Tells the client to ask another replica, and frees the call. */

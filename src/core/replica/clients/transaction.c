@@ -24,6 +24,8 @@
  *   T5  One that has lost too often is alone: it begins when no other is under way, and none begins
  *       before it has ended. Over a snapshot it meets no new change of others either. For all that
  *       nobody waits longer than timing.failover, and for a beginning not longer than TURN of it.
+ *       One whose last attempt was too long for that gets twice that attempt's time, up to
+ *       LONG_MOST times timing.failover, and only while its client is heard.
  *   T6  All together take a bounded amount of memory. One that would take more can only be rolled
  *       back.
  *   T7  With `replicate = available` and `virtual-partition` it commits only in the view in which
@@ -50,6 +52,8 @@
 #define ENTRY_BYTES 64u
 #define SUM_BYTES   5u
 #define TURN        4u /* a part of timing.failover */
+#define LONG_MOST      10u
+#define VALIDATED_MOST 16384u /* objects, by a commit in one record */
 
 /* At once. With session semantics each written file is one, so no client may take them all. */
 #define VOLUME_TRANSACTIONS_MAX  4096u
@@ -208,9 +212,35 @@ struct transaction *transaction_make(struct clients *c, uint64_t session, const 
     return t;
 }
 
+/* T5 */
+static bool is_alone_for_long(const struct clients *c)
+{
+    const struct transactions *all = &c->transactions;
+    if (!all->alone || now_ns(c) >= all->alone_long_until)
+        return false;
+    const struct transaction *t = transaction_find(c, all->alone);
+    const struct session *session = t && !t->broken ? session_find(t->clients, t->session) : NULL;
+    return session && !session_is_silent(c, session);
+}
+
 static bool is_alone(const struct clients *c)
 {
-    return c->transactions.alone && now_ns(c) < c->transactions.alone_until;
+    return (c->transactions.alone && now_ns(c) < c->transactions.alone_until) ||
+           is_alone_for_long(c);
+}
+
+bool transaction_has_precedence(const struct transaction *t)
+{
+    return t->clients->transactions.alone == t->id && is_alone_for_long(t->clients);
+}
+
+/* 0: timing.failover is enough, or the most would not be. */
+static uint64_t long_precedence(const struct clients *c, uint64_t attempt_ms)
+{
+    const uint64_t most = LONG_MOST * c->timing.failover, ms = UINT64_C(1000000);
+    if (attempt_ms > most / ms || 2 * attempt_ms * ms <= c->timing.failover)
+        return 0;
+    return 2 * attempt_ms * ms < most ? 2 * attempt_ms * ms : most;
 }
 
 /* A snapshot would lack what others have seen to be committed elsewhere (Q2 of prepared.c). */
@@ -248,6 +278,7 @@ static enum err begin(struct clients *c, struct call *call)
         all->alone = t->id;
         all->alone_live = t->live;
         all->alone_until = now_ns(c) + c->timing.failover;
+        all->alone_long_until = now_ns(c) + long_precedence(c, op->length);
     }
     if (c->host)
         c->host->begun(c->hosting, call, t);
@@ -272,7 +303,7 @@ static bool queues(struct call *call)
         all->queued++;
     }
     if (now_ns(c) - call->ticket_since >= c->timing.failover / TURN)
-        return false;
+        return is_alone_for_long(c);
     bool waits = is_alone(c) || (has_lost(call) && all->first);
     for (const struct call *other = c->calls; other && !waits; other = other->next)
         waits = other->ticket && other->ticket < call->ticket && has_lost(other);
@@ -480,7 +511,7 @@ static bool gather(struct transaction *t, struct request *request)
 }
 
 /* T6 */
-static void count_bytes(struct transaction *t)
+static void count_bytes(struct transaction *t, const struct call *call)
 {
     struct transactions *all = &t->clients->transactions;
     uint64_t bytes = t->ws.arena.held + t->ws.bytes;
@@ -490,6 +521,10 @@ static void count_bytes(struct transaction *t)
         return;
     MARK(transaction_too_large);
     t->broken = ERR_LIMIT;
+    char machine[RM_MACHINE_NAME];
+    tell(t->clients->group,
+         "a transaction of the client '%s' is refused: the volume's transactions need over %u MiB",
+         call_machine(call, machine), (unsigned)(t->clients->transaction_bytes >> 20));
 }
 
 static void note_repeat(struct repeat *repeat, const struct request *request)
@@ -512,7 +547,7 @@ static void finish(struct transaction *t, struct call *call)
     if (request->err == OK && request->op.code == FS_GETATTR &&
         (request->op.flags & FS_GETATTR_QUOTA))
         request->err = replica_probe_quota(t->clients->replica, &t->ws, request->op.ino);
-    count_bytes(t);
+    count_bytes(t, call);
     if (request->err == OK && !fs_only_reads(&request->op)) {
         note_made(t, request);
         if (call_slot(call) && !MUTANT(transaction_repeats))
@@ -621,8 +656,8 @@ static uint64_t record_bytes(const struct write_set *writes)
     return bytes;
 }
 
-/* What is too much for one record is prepared, with its decision: then it is carried out in steps
- * (core/fs/prepare.c). */
+/* What is too much for one record, or to be validated at once, is prepared, with its decision: then
+ * it is carried out in steps (core/fs/prepare.c). */
 static enum err hand_over(struct transaction *t, struct call *call)
 {
     struct fs_op *op = &call->request.op;
@@ -633,7 +668,9 @@ static enum err hand_over(struct transaction *t, struct call *call)
                                    .step_bytes = most < STAGED_BYTES ? most : STAGED_BYTES,
                                    .made = t->made,
                                    .made_count = t->made_count};
-    if (op->code == FS_COMMIT && (t->spilled || record_bytes(&t->work.writes) > most)) {
+    const bool has_read_much = t->ws.object_count > VALIDATED_MOST && !t->clients->replay;
+    if (op->code == FS_COMMIT &&
+        (t->spilled || has_read_much || record_bytes(&t->work.writes) > most)) {
         MARK(transaction_in_steps);
         op->code = FS_PREPARE;
         op->flags |= FS_PREPARE_COMMITS;

@@ -77,6 +77,7 @@ struct transactions {
     uint32_t count;
     uint64_t bytes;
     uint64_t alone, alone_until; /* the id of the one for which others wait; 0: none */
+    uint64_t alone_long_until;   /* T5: it asked for more time, and may keep them waiting */
     bool alone_live;             /* it is live: only transactions do */
     uint64_t tickets;            /* given to those that want to begin */
     uint32_t queued;             /* of these, have not begun */
@@ -95,6 +96,8 @@ void transaction_leave(struct call *call);
 void transactions_end(struct clients *c, uint64_t session);
 /* Must a change of somebody else than `txn` (0: of no transaction) wait? */
 bool transactions_hold(const struct clients *c, uint64_t txn);
+/* T5: others wait for it, even beyond timing.failover. */
+bool transaction_has_precedence(const struct transaction *t);
 /* Has it made this inode? */
 bool transaction_made(const struct transaction *t, uint64_t ino);
 /* Is it at work here, and its client alive? If not, it ends (Q6 of prepared.c). */
