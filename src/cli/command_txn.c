@@ -46,7 +46,7 @@ struct attempt {
     struct txn_places places;
     struct txn_proxy proxy;
     struct txn_holder holder;
-    uint32_t number; /* from 0 */
+    uint32_t number;  /* from 0 */
     uint32_t took_ms; /* the last one that has ended; at least 1 */
 };
 

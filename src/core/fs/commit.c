@@ -38,7 +38,7 @@ struct validation {
     struct fs_call *call;
     uint32_t from, at; /* among the objects that were read, and then the ranges */
     uint32_t left;     /* objects that this step may look at */
-    enum err err; /* ABORTED as soon as something differs; NEED while something lacks */
+    enum err err;      /* ABORTED as soon as something differs; NEED while something lacks */
 };
 
 /* True: look at the next one. */

@@ -2,8 +2,8 @@
  *
  * vacancies.h: key ranges in which all objects are deleted, so that a scan can skip them.
  *
- * The index keeps a deletion until the cleaner has passed it (A3 of apply.c). A scan that has walked
- * over many notes that here, and so the next one costs only what exists or has changed since.
+ * The index keeps a deletion until the cleaner has passed it (A3 of apply.c). A scan that has met
+ * many notes that here, and so the next one costs only what exists or has changed since.
  *
  * Invariants
  *   VA1  No object of a vacancy is present at any timestamp from its `since` on.

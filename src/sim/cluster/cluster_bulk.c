@@ -26,9 +26,9 @@ struct bulk {
     struct executor *executor;
     struct request request;
     uint32_t files, reads;
-    bool is_over; /* the awaited call */
+    bool is_over;      /* the awaited call */
     enum err expected; /* of it */
-    enum err err; /* of the transaction */
+    enum err err;      /* of the transaction */
 };
 
 /* --- calls --- */

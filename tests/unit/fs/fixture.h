@@ -32,7 +32,7 @@ struct fixture {
     uint32_t rounds, most_rounds; /* runs of the last operation; most of any but renames */
     /* For fixture_run: as `supply` of struct ws_execution, with the fixture. Or NULL. */
     enum err (*at_hand)(struct fixture *f, struct workspace *ws);
-    bool stingy;                  /* supplies only the first need each time */
+    bool stingy; /* supplies only the first need each time */
 };
 
 void fixture_init(struct fixture *f); /* with a root directory, mode 0755, uid 0 */

@@ -49,9 +49,9 @@
 #include "core/txn/repeatable.h"
 
 /* Of a record, for each change: its key, length and stamps; and a checksum for each page. */
-#define ENTRY_BYTES 64u
-#define SUM_BYTES   5u
-#define TURN        4u /* a part of timing.failover */
+#define ENTRY_BYTES    64u
+#define SUM_BYTES      5u
+#define TURN           4u /* a part of timing.failover */
 #define LONG_MOST      10u
 #define VALIDATED_MOST 16384u /* objects, by a commit in one record */
 

@@ -100,8 +100,8 @@ struct journal {
     struct state state, plan;
     struct omitted omitted, omitted_plan;
     bool omitted_differs;
-    struct workspace lab;    /* an update on trial */
-    struct workspace then;   /* whole.c */
+    struct workspace lab;  /* an update on trial */
+    struct workspace then; /* whole.c */
     struct workspace names;
     struct shared lent; /* "owns" the data in `lab` that lasts as long as the outer workspace */
     bool loaded;
@@ -173,7 +173,7 @@ struct trial {
 };
 /* What would the update do in `ws` as it is? */
 enum err trial_run(struct journal *j, struct workspace *ws, uint32_t at, struct trial *out);
-/* Runs an operation in `inner`, which is emptied first and sees `ws`. NEED: `ws` lacks something. */
+/* Runs an operation in `inner`, which is emptied first and sees `ws`. NEED: `ws` lacks data. */
 enum err trial_execute(struct journal *j, struct workspace *ws, struct workspace *inner,
                        enum err (*operation)(void *ctx), void *ctx);
 /* Supplies what `inner` needs with what `ws` shows. */

@@ -8,8 +8,8 @@
 
 #include "core/replica/pbft/charter.h"
 
-#define BATCH_ITEMS 128u
-#define BATCH_BYTES (1u << 20) /* of items, unless one alone has more */
+#define BATCH_ITEMS     128u
+#define BATCH_BYTES     (1u << 20) /* of items, unless one alone has more */
 #define TRIM_UNBUDGETED 65536u     /* FS_TRIM_MAX of release 0.6 */
 
 enum item_kind {
