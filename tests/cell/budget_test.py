@@ -10,6 +10,8 @@ DEPTH = 1200
 BLOCKS = 30000
 GROWTH_MIB = 24  # a rerun for each ancestor takes 150 MiB, and all the blocks in one step 40
 
+os.environ.pop('MALLOC_PERTURB_', None)  # it would make all allocated memory resident
+
 
 def memory_mib(pid, kind='VmHWM'):
     with open(f'/proc/{pid}/status', encoding='ascii') as status:
