@@ -267,12 +267,12 @@ void reading_tick(struct file_cache *cache)
         return;
     struct reading *waiting = cache->starved;
     cache->starved = NULL;
-    while ((load = LIST_FIRST(&cache->loads))) {
-        LIST_REMOVE(load, link);
+    for (load = LIST_FIRST(&cache->loads); load; load = LIST_NEXT(load, link)) {
         wait_in(&waiting, load->reading);
         load->reading = NULL;
         cache->hung++;
     }
+    LIST_INIT(&cache->loads);
     if (!hung_before)
         cache_log(cache, "the cache in %.400s does not answer: files are read remotely",
                   disk_path(cache->options.disk));
