@@ -48,8 +48,10 @@ static void forget(struct vacancies *all, struct vacancy *vacancy)
 
 void vacancies_clear(struct vacancies *all)
 {
-    while (all->count)
-        forget(all, RB_ROOT(&all->tree));
+    for (struct vacancy *one = RB_MIN(vacancy_tree, &all->tree), *next; one; one = next) {
+        next = RB_NEXT(vacancy_tree, &all->tree, one);
+        forget(all, one);
+    }
 }
 
 static void extend(struct vacancy *vacancy, const struct vacancy *other)
