@@ -153,7 +153,8 @@ static void settled(void *ctx, enum err err)
     b->is_over = true;
 }
 
-static void look_up_absent_names(struct bulk *b, uint64_t dir)
+/* It creates nothing, which would make the transaction write ahead, and so commit in steps. */
+static void read_much(struct bulk *b, uint64_t dir)
 {
     b->expected = ERR_NOENT;
     for (uint32_t i = 0; i < b->reads; i++) {
@@ -162,10 +163,13 @@ static void look_up_absent_names(struct bulk *b, uint64_t dir)
         perform(b, (struct fs_op){.code = FS_LOOKUP, .ino = dir, .name = bytes_from(name)});
     }
     b->expected = OK;
+    perform(b,
+            (struct fs_op){.code = FS_SETATTR, .ino = dir, .set = FS_SET_MODE, .attr.mode = 0700});
 }
 
 /* False: it was aborted, as when the store forgets a deletion that it has read. */
-static bool create_in_transaction(struct bulk *b, uint64_t dir, bool may_abort)
+static bool transact(struct bulk *b, void (*body)(struct bulk *b, uint64_t dir), uint64_t dir,
+                     bool may_abort)
 {
     struct executor *own = b->executor;
     struct isolated isolated;
@@ -173,8 +177,7 @@ static bool create_in_transaction(struct bulk *b, uint64_t dir, bool may_abort)
     isolated_begin(&isolated, false, settled, b);
     await(b, "its transaction", &b->err);
     b->executor = &isolated.executor;
-    look_up_absent_names(b, dir);
-    create_files(b, dir);
+    body(b, dir);
     b->executor = own;
     if (!is_broken(b)) {
         isolated_commit(&isolated, settled, b);
@@ -199,6 +202,8 @@ static void work(struct bulk *b)
     const uint64_t from = make_directory(b, top, "from"), to = make_directory(b, top, "to");
     const bool transacts =
         contract_offers(&b->cluster->contract, FEATURE_TRANSACTIONS, "", NULL) == OK;
+    if (transacts && b->reads)
+        transact(b, read_much, from, false);
     create_files(b, from);
     expect_entries(b, from, b->files);
     partition(b, true);
@@ -206,7 +211,7 @@ static void work(struct bulk *b)
     partition(b, false);
     expect_entries(b, to, b->files);
     for (uint32_t i = 1; transacts && !is_broken(b); i++)
-        if (create_in_transaction(b, from, i < ATTEMPTS))
+        if (transact(b, create_files, from, i < ATTEMPTS))
             break;
     expect_entries(b, from, transacts ? b->files : 0);
     partition(b, true);

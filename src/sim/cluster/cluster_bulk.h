@@ -7,7 +7,7 @@
  * It can also move a directory to the bottom of a deep tree, and truncate a huge file.
  *
  * Options  bulk-files   so many; 0: there is no such program
- *          bulk-reads   absent names that the transaction looks up
+ *          bulk-reads   absent names that another transaction looks up
  *          bulk-depth   of the deep tree; 0: there is none
  *          bulk-blocks  of the huge file; 0: there is none
  */
