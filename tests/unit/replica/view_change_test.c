@@ -367,6 +367,33 @@ static void fenced_candidate_yields_to_a_former_primary_with_more(void **state)
     assert_int_equal(primary_role(m->manager), ROLE_BACKUP);
 }
 
+/* GN3 of generation.c. It waits for every member (M8), so only the former primary can go on. */
+static void doubting_candidate_yields_although_it_is_current(void **state)
+{
+    struct manager *m = *state;
+    m->alive[2] = false;
+    manager_view(m, m->view.number + 1, 2, BOTH);
+    manager_restart(m);
+    manager_pass(m, HEARTBEAT);
+    m->guard.face.standing.doubts_views = true;
+    manager_incarnation(m, FENCE_NONE);
+    const uint64_t incarnation = hear_primary(m, 0, store_last_stamp(m->store));
+    manager_give(m, 2,
+                 &(struct message){.kind = MESSAGE_HEARTBEAT,
+                                   .heartbeat = {.view = m->view,
+                                                 .last = store_last_stamp(m->store),
+                                                 .committed = store_last_stamp(m->store)}});
+    assert_true(m->guard.lineage.current);
+    manager_pass(m, 8 * FAILOVER);
+    assert_int_equal(primary_role(m->manager), ROLE_CANDIDATE);
+    manager_give(
+        m, 2,
+        &(struct message){
+            .kind = MESSAGE_FLUSHED,
+            .flush = {.gapless = true, .incarnation = incarnation, .last = foreign_stamp(m, 1)}});
+    assert_int_equal(primary_role(m->manager), ROLE_BACKUP);
+}
+
 /* FC8 */
 static void outdated_home_keeps_its_last_member(void **state)
 {
@@ -404,6 +431,7 @@ int view_change_run(void)
         TEST(successor_believes_that_the_leases_have_ended),
         TEST(successor_does_not_believe_that_of_release_0_6),
         TEST(fenced_candidate_yields_to_a_former_primary_with_more),
+        TEST(doubting_candidate_yields_although_it_is_current),
         TEST(outdated_home_keeps_its_last_member),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -217,7 +217,7 @@ bool durability_suffices(struct primary *p, struct view *next)
     if (next->count < p->group.view.count && now_ns(p) - as_follower(p)->heard < p->timing.lapse)
         return false;
     MARK(lapse);
-    tell(&p->group, "all replicas in reach have restarted: the last unsynced changes may be lost");
+    tell(&p->group, "all reachable replicas have restarted: the last unsynced changes may be lost");
     next->lapse = next->number;
     return true;
 }

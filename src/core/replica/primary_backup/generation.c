@@ -5,8 +5,9 @@
  * Invariants
  *   GN1  The generation enters the log before the sync that acknowledges a record of its view.
  *   GN2  A replica that starts follows no view of the registry that it is ahead of.
- *   GN3  A candidate that is not current lets a member with a longer log go first, once in a view,
- *        and again while it may form no view itself. Its flushes would hold that member for ever.
+ *   GN3  A candidate that is not current lets a member with a longer log go first, once in a view.
+ *        Any candidate does so whenever it may form no view itself (durability.c, M7 and M8),
+ *        because its flushes would hold that member for ever.
  */
 #include "core/replica/lineage.h"
 #include "core/replica/primary_backup/private.h"
@@ -62,8 +63,10 @@ bool generation_refuses(const struct primary *p, const struct view *view)
  * so it gets one turn. */
 bool generation_defers(struct primary *p)
 {
+    const bool is_withheld = p->durability.awaited_in == p->group.view.number;
     INVARIANT(is_candidate(p));
-    if (p->lineage->current || p->proposal.active || p->deferred_in == p->group.view.number)
+    if ((p->lineage->current && !is_withheld) || p->proposal.active ||
+        p->deferred_in == p->group.view.number)
         return false;
     p->deferred_in = p->group.view.number;
     return true;

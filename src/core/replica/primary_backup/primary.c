@@ -28,7 +28,7 @@
  *       timing.suspect, which is longer, or was told that the primary has stopped.
  *   L4  The primary serves when it is settled. So a record that was in flight at the end of the
  *       view before is committed, or gone for good, before anything is answered.
- *   L5  A candidate is frozen as long as it is one, so it acknowledges nothing more in the old view.
+ *   L5  A candidate is frozen as long as it is one, and acknowledges nothing in the old view.
  *       It takes the other members' further records before it proposes.
  *   L6  A primary that has restarted begins a new view. So one view has one writer.
  *   L7  The log of a replica is a prefix of the primary's, unless it is torn or has diverged. Then

@@ -69,7 +69,8 @@ bool peer_is_expelled(const struct primary *p, const struct peer *peer)
 
 /* --- positions --- */
 
-/* Without a timeline, oplog_match knows only the records in memory. These two were in the log when they were noted. */
+/* Without a timeline, oplog_match knows only the records in memory. The other two positions were in
+ * the log when they were noted. */
 bool progress_match(const struct primary *p, const struct peer *peer, struct log_pos *claim)
 {
     const bool is_known =

@@ -26,18 +26,18 @@
  *        (clients/lease_horizon.h; OV5, OV6, OV10)
  *
  * Why an acknowledged write survives a view change. A client is answered only when its record is
- * committed, and while the primary serves (clients/serve.c, may_answer). All members hold the record
- * then, and so do all that a pending proposal would add (SP2, SP3). A later member has it when it is
- * admitted (SP4). No member truncates its log: only a replica that has left the view is overwritten
- * (asked.c, may_copy_from; OV8). So every member of every later view holds the record (SP1), among
- * them the next primary (SP5). The old primary answers nothing more, neither reads nor writes,
- * because its lease has ended or it has given it up (SP6).
+ * committed, and while the primary serves (clients/serve.c, may_answer). All members hold the
+ * record then, and so do all that a pending proposal would add (SP2, SP3). A later member has it
+ * when it is admitted (SP4). No member truncates its log: only a replica that has left the view is
+ * overwritten (asked.c, may_copy_from; OV8). So every member of every later view holds the record
+ * (SP1), among them the next primary (SP5). The old primary answers nothing more, neither reads nor
+ * writes, because its lease has ended or it has given it up (SP6).
  *
  * The exceptions are recorded in the view as a *lapse*. One is a rescue by an administrator. The
- * other needs `durable = on-fsync`: a member that has restarted, and reaches none that has not, goes
- * on without what was not synced (durability.c, M4). A disk image or a clone breaks the assumption
- * that a member keeps what it has acknowledged. fence.h turns such a replica into one that has
- * forgotten, and replica/succession.h judges what is left.
+ * other needs `durable = on-fsync`: a member that has restarted, and reaches none that has not,
+ * goes on without what was not synced (durability.c, M4). A disk image or a clone breaks the
+ * assumption that a member keeps what it has acknowledged. fence.h turns such a replica into one
+ * that has forgotten, and replica/succession.h judges what is left.
  *
  * Where replicas vote, quorum/voting.c has the counterparts of SP1 and SP3 to SP6.
  */
