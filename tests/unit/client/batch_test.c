@@ -96,6 +96,20 @@ static void unpacked_files_share_records(void **state)
     }
 }
 
+/* A broken connection to another node, like each timer, sends whatever is unsent. */
+static void a_batch_that_is_sent_early_stays_whole(void **state)
+{
+    (void)state;
+    const uint64_t dir = own_directory(), before = records();
+    for (uint32_t i = 0; i < 20; i++) {
+        char name[8];
+        snprintf(name, sizeof name, "f%u", i);
+        run(A, named(FS_MKNOD, dir, name));
+    }
+    remote_lost(A->remote, 9);
+    assert_in_range(records() - before, 1, 2);
+}
+
 /* Otherwise the trash would lack the file. */
 static void a_removal_has_another_record_than_the_creation(void **state)
 {
@@ -316,6 +330,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(unpacked_files_share_records, distant_end),
         cmocka_unit_test_teardown(a_removal_has_another_record_than_the_creation, distant_end),
+        cmocka_unit_test_teardown(a_batch_that_is_sent_early_stays_whole, distant_end),
         cmocka_unit_test_teardown(appends_are_joined, distant_end),
         cmocka_unit_test_teardown(a_miss_brings_the_block_map, distant_end),
         cmocka_unit_test_teardown(concurrent_changes_leave_a_true_map, distant_end),

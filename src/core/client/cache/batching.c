@@ -10,7 +10,7 @@
 #define SYNCED_LATELY_NS UINT64_C(100000000)
 #define LOCK_NS          UINT64_C(50000000)
 
-/* A held slot may have been sent by a timer, and even have another request by now. */
+/* A held slot may have been sent already, and even have another request by now. */
 static bool is_unsent_change(const struct slot *slot)
 {
     return slot->phase == SLOT_NEW && slot->asked.sequence && slot->direct.state != DIRECT_UPLOAD;

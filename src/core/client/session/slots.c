@@ -152,6 +152,7 @@ void slots_try(struct remote *remote, struct slot *slot)
 void slots_send(struct remote *remote)
 {
     uint64_t now = remote_now(remote);
+    batching_send(remote); /* the loop would send held changes one by one */
     for (uint32_t i = 0; i < remote->slot_count && remote->busy; i++)
         try_send(remote, &remote->slots[i], now);
 }
