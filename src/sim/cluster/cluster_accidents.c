@@ -294,6 +294,11 @@ static void start_clone(struct cluster_accidents *a)
     node_start(&a->clone);
 }
 
+uint64_t clone_delay_ms(const struct scenario *scenario)
+{
+    return scenario_option_number(scenario, "clone-ms", CLONE_MS);
+}
+
 /* The original stands still meanwhile. */
 static bool begin_clone(struct cluster_accidents *a)
 {
@@ -305,7 +310,7 @@ static bool begin_clone(struct cluster_accidents *a)
     sim_net_yield(node->base.env, true);
     node_copy(node, &a->clone);
     sim_disk_crash(a->clone.base.disk, run_random(run_of(a)));
-    then(a, start_clone, CLONE_MS);
+    then(a, start_clone, clone_delay_ms(run_of(a)->scenario));
     return true;
 }
 

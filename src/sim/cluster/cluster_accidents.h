@@ -28,5 +28,7 @@ bool accidents_explain_fork(const struct cluster *cluster);
 /* At rest. */
 void accidents_inspect(struct cluster *cluster);
 void accidents_end(struct cluster *cluster);
+/* From the time at which a node is copied until its clone starts. */
+uint64_t clone_delay_ms(const struct scenario *scenario);
 
 #endif

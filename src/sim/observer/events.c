@@ -90,6 +90,8 @@ void note_replica(struct observer *o, const struct observed *was, const struct o
     count_if(o, becomes(was, r, ROLE_PRIMARY) && earlier_holder(o, r), SITUATION_REIGN_IN_LEASE);
     count_if(o, !a->yields && b->yields && earlier_holder(o, r), SITUATION_HAND_OVER_IN_LEASE);
     count_if(o, r->env != was->env && has_granted(o, r), SITUATION_RESTART_IN_LEASE);
+    count_if(o, a->has_flushes && !a->fenced && b->fenced && b->view == o->view.number,
+             SITUATION_FENCE_AFTER_FLUSH);
     count_if(o, b->stopping && b->role == ROLE_STARTING, SITUATION_STOP_BEFORE_VIEW);
     count_if(o, has_answered_flush(was, r) && b->primary == r->number, SITUATION_PRIMARY_FLUSHES);
 }
@@ -132,6 +134,15 @@ static bool is_ahead(const struct observer *o, const struct observed *r,
            holds(o, r->last, other->last);
 }
 
+static bool is_ahead_of_candidate(const struct observer *o, const struct observed *r)
+{
+    EACH_REPLICA (o, other)
+        if (other->probe.role == ROLE_CANDIDATE && !other->probe.forgot &&
+            other->probe.view == o->view.number && is_ahead(o, r, other))
+            return true;
+    return false;
+}
+
 void note_all(struct observer *o)
 {
     const struct observed *primary = replica_of(o, o->view.primary);
@@ -145,6 +156,8 @@ void note_all(struct observer *o)
         count_if(o, r->probe.fenced && has_unique_record(o, r), SITUATION_FENCED_LONGEST);
         count_if(o, is_member && r->probe.fenced && primary && is_ahead(o, r, primary),
                  SITUATION_FENCED_AHEAD);
+        count_if(o, is_member && r->probe.fenced && r != primary && is_ahead_of_candidate(o, r),
+                 SITUATION_FENCED_SUPPLIER);
         count_if(o,
                  r->env && r->probe.has_flushes && r->last != RECORD_UNKNOWN &&
                      !holds(o, r->last, o->acknowledged),

@@ -18,6 +18,9 @@
  *   OV8  A replica is overwritten only if another holds the acknowledged records.
  *   OV9  A primary accepts changes within RECOVERY times `failover` after the last fault.
  *   OV10 Only the primary of the view before tells a new one that all earlier leases have ended.
+ *   OV11 An existing record that a primary lacks while it serves is not acknowledged while a lease
+ *        of an earlier term lasts. That primary has granted leases without it.
+ *   OV12 A candidate counts no answer from before it was fenced.
  *
  * Where replicas vote there is no such view, and a deposed primary learns that only when it asks
  * for confirmation. Only OV3's chain, OV5, OV6 and OV9 apply there. With `durable = on-fsync`, a
@@ -73,7 +76,14 @@ static void check_proposed(void *ctx, struct bytes value)
                    r->index);
 }
 
-/* OV2, OV3 */
+/* OV11 */
+static bool is_abandoned(const struct observer *o, uint32_t record)
+{
+    return judges_members(o) && !o->view_went_back && record <= o->served.newest_record &&
+           !holds(o, o->served.last, record);
+}
+
+/* OV2, OV3, OV11 */
 static void advance_chain(struct observer *o, const struct observed *r)
 {
     const uint32_t committed = record_tree_find(&o->records, r->probe.committed);
@@ -83,7 +93,11 @@ static void advance_chain(struct observer *o, const struct observed *r)
         BROKEN(o, "OV2: the commit point of node %u is no record of its log", r->index);
     else if (judges_records(o) && !holds(o, committed, o->acknowledged))
         BROKEN(o, "OV3: node %u commits a record in place of an acknowledged one", r->index);
+    else if (is_abandoned(o, committed) && earlier_holder(o, r))
+        BROKEN(o, "OV11: node %u commits a record without which leases were granted", r->index);
     o->acknowledged = committed;
+    if (!r->probe.owes)
+        o->changed = committed;
     sim_registry_pending(o->cluster->registry, o->view_key, check_proposed, o);
     run_trigger(o->run, TRIGGER_COMMIT, r->index);
     if (o->judges && r->probe.serves && o->cluster->contract.access != ACCESS_REMOTE)
@@ -125,6 +139,8 @@ static void check_fence(struct observer *o, const struct observed *was, struct o
         !has_all && view_has(&o->view, r->number) && r->probe.view == o->view.number &&
         !o->view_went_back)
         BROKEN(o, "OV7: the fence of node %u ends, but it lacks acknowledged records", r->index);
+    if (judges_members(o) && !was->probe.fenced && r->probe.fenced && r->probe.has_flushes)
+        BROKEN(o, "OV12: node %u is fenced, and still counts earlier answers", r->index);
     if (r->excused && holds(o, r->durable, o->acknowledged) && !r->probe.forgot &&
         !r->probe.fenced && r->probe.view == o->view.number && r->probe.role != ROLE_JOINING &&
         !restarts_fenced(o, r))
@@ -137,6 +153,8 @@ void check_replica(struct observer *o, const struct observed *was, const struct 
         return;
     if (r->probe.role == ROLE_PRIMARY && !r->probe.outwaits)
         advance_chain(o, r);
+    if (r->probe.serves && r->probe.view == o->view.number)
+        o->served = (struct observed_service){r->last, o->newest_record};
     if (judges_members(o))
         check_followers(o, r);
     if (judges_members(o) && was->probe.whole && !r->probe.whole)
@@ -194,6 +212,13 @@ static void check_serving(struct observer *o, const struct observed *r,
     *serving = r;
 }
 
+/* A clone can replace its original within that one's lease. Reads there are right, as long as the
+ * later terms hold back all changes. */
+static bool is_harmless_original(const struct observer *o, const struct observed *r)
+{
+    return r->excused && r->probe.view < o->view.number && holds(o, r->last, o->changed);
+}
+
 /* OV9 */
 static void check_recovery(struct observer *o)
 {
@@ -212,7 +237,7 @@ void check_all(struct observer *o)
     if (!o->judges)
         return;
     EACH_REPLICA (o, r) {
-        if (r->probe.serves)
+        if (r->probe.serves && !is_harmless_original(o, r))
             check_serving(o, r, &serving);
         if (lacks_records(o, r) && view_has(&o->view, r->number))
             BROKEN(o, "OV1: node %u is a member, but lacks acknowledged records", r->index);

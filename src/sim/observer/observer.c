@@ -74,7 +74,7 @@ static uint32_t learn_records(struct observer *o, const struct replica_manager *
             break;
     }
     while (record != RECORD_UNKNOWN && count)
-        record = record_tree_add(&o->records, fresh[--count], record);
+        o->newest_record = record = record_tree_add(&o->records, fresh[--count], record);
     free(fresh);
     return record;
 }
@@ -198,7 +198,7 @@ struct observer *observer_new(struct cluster *cluster)
     o->run = run;
     o->has_views = !contract_traits(&cluster->contract)->quorum;
     o->root = store_last_stamp(primary->base.store);
-    o->acknowledged = record_tree_add(&o->records, o->root, RECORD_UNKNOWN);
+    o->acknowledged = o->changed = record_tree_add(&o->records, o->root, RECORD_UNKNOWN);
     o->count = cluster->node_count;
     record_key_uuid(o->view_key, "view", cluster->identity.uuid);
     (void)cluster_view(cluster, &o->view); /* a cluster at rest has one */

@@ -43,6 +43,11 @@ struct observer {
     bool judges;
     struct record_tree records;
     uint32_t acknowledged; /* the last record that a primary has found committed */
+    uint32_t changed;      /* the same, but not while changes waited for earlier leases */
+    uint32_t newest_record;
+    struct observed_service {
+        uint32_t last, newest_record;
+    } served; /* when a primary was last seen to serve: the end of its log, and of the tree */
     struct stamp root;
     struct view view; /* the registry's */
     char view_key[REGISTRY_KEY_MAX + 1];

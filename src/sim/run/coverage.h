@@ -37,6 +37,8 @@
     X(FENCED_ALONE, "fenced-alone", "a fenced replica is the only running member")                 \
     X(FENCED_AHEAD, "fenced-ahead", "a fenced member has a record that the view's primary lacks")  \
     X(CANDIDATE_BEHIND, "candidate-behind", "a candidate with answers lacks acknowledged records") \
+    X(FENCE_AFTER_FLUSH, "fence-after-flush", "a candidate with answers is fenced in its view")    \
+    X(FENCED_SUPPLIER, "fenced-supplier", "a fenced backup has a record that a candidate lacks")   \
     X(PRIMARY_FLUSHES, "primary-flushes", "the view's primary answers a flush")                    \
     X(TWO_CANDIDATES, "two-candidates", "two candidates compete")                                  \
     X(TAKEOVER, "takeover", "a guard replaces a view")                                             \

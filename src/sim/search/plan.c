@@ -8,13 +8,13 @@
 #include <string.h>
 
 #include "core/base/assert.h"
+#include "sim/cluster/cluster_accidents.h"
 #include "sim/scenario/contract.h"
 
 #define US          UINT64_C(1000)
 #define MS          UINT64_C(1000000)
 #define SECOND      UINT64_C(1000000000)
 #define USUAL_NS    (2 * SECOND) /* stands for `failover` where a contract has none */
-#define CLONE_NS    (2100 * MS)  /* before a clone starts */
 #define LATEST_NS   (14 * SECOND)
 #define ADDED_MOST  3u /* strikes, when a run is continued */
 #define WEIGHT_ELSE 1u
@@ -102,7 +102,7 @@ static bool ends_process(enum fault_kind kind)
  * others come all lead elsewhere. */
 static uint64_t draw_duration(const struct planner *p, enum fault_kind kind)
 {
-    const uint64_t least = kind == FAULT_CLONE ? CLONE_NS : 0;
+    const uint64_t least = kind == FAULT_CLONE ? clone_delay_ms(p->scenario) * MS : 0;
     const uint32_t draw = chance_below(p->chance, 8);
     if (!fault_lasts(kind))
         return 0;
@@ -189,6 +189,7 @@ static void draw_surroundings(struct scenario *s, struct chance *chance)
 {
     const uint32_t loss = chance_below(chance, 200000), distance = between(chance, 2, 150);
     const uint32_t pad = between(chance, 1000, 12000), timeout = between(chance, 300, 1200);
+    const uint32_t clone = between(chance, 1, 200);
     if (strcmp(s->system, "primary") != 0)
         return;
     maybe_set(s, !one_in(chance, 4), "resets", 1);
@@ -200,6 +201,8 @@ static void draw_surroundings(struct scenario *s, struct chance *chance)
     maybe_set(s, one_in(chance, 6), "agents", 2);
     maybe_set(s, one_in(chance, 6), "near", 1);
     maybe_set(s, one_in(chance, 10), "pad", pad);
+    /* With a longer `failover`, a clone comes and goes within one view. */
+    maybe_set(s, chance_coin(chance), "clone-ms", clone);
 }
 
 void plan_fresh(struct scenario *scenario, struct chance *chance)

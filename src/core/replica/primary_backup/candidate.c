@@ -235,11 +235,13 @@ void candidate_flushed(struct primary *p, uint32_t from, const struct message *m
 /* --- a member that is asked --- */
 
 /* False: the candidate may lack records that cannot be sent from here. */
-static bool send_records_after(struct primary *p, uint32_t to, struct log_pos theirs)
+static bool send_missing_records(struct primary *p, uint32_t to, const struct message_flush *flush)
 {
+    const struct log_pos theirs = flush_position(flush);
     struct record *record;
     if (!window_find(p, theirs, &record))
         return may_continue(p, theirs, oplog_last(p->log));
+    INVARIANT(!record || !p->durability.fenced || flush->forgot); /* FC9 */
     for (; record && !MUTANT(flush_gives_nothing); record = record->next)
         record_send(p, to, record, p->group.view.number);
     return true;
@@ -283,6 +285,6 @@ void candidate_flush(struct primary *p, uint32_t from, const struct message *m)
     as_follower(p)->frozen_until = now_ns(p) + p->timing.suspect; /* VC3 */
     struct message answer = flush_new(p, MESSAGE_FLUSHED);
     answer.flush.incarnation = m->flush.incarnation;
-    answer.flush.gapless = send_records_after(p, from, theirs);
+    answer.flush.gapless = send_missing_records(p, from, &m->flush);
     send_message(&p->group, from, &answer);
 }
