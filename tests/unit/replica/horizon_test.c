@@ -130,6 +130,8 @@ static void bounds_cover_the_leases_of_each_contract(void **state)
     assert_true(lease_bounds_of(&contract).of_other_history > contract.lease_ns + timing.lease);
     contract.lease_ns = 0;
     contract.access = ACCESS_REMOTE;
+    assert_true(lease_bounds_of(&contract).longest > timing.lease); /* HZ4 */
+    contract = contract_of(PRESET_CONFIG);
     assert_int_equal(lease_bounds_of(&contract).longest, 0);
 }
 

@@ -35,6 +35,8 @@ struct lease_bounds lease_bounds_of(const struct contract *contract)
         bounds.longest = contract->server == SERVER_STATEFUL ? with_drift(timing.lease) : 0;
     else if (contract->access != ACCESS_REMOTE)
         bounds.longest = later(timing.suspect, MUTANT(long_lease_not_inherited) ? 0 : long_lease);
+    else if (contract->read == READ_PRIMARY || contract_reads_here(contract))
+        bounds.longest = timing.suspect; /* HZ4 */
     return bounds;
 }
 

@@ -10,6 +10,8 @@
  *        back. The predecessor reports what it has inherited too (horizon_end), so no chain of
  *        restarts, hand-overs and resignations shortens a lease.
  *   HZ3  No news moves the horizon beyond the longest lease, so a wrong message blocks nobody.
+ *   HZ4  The earlier primary's own lease counts too. A restarted primary may be a clone, whose
+ *        original still answers reads.
  */
 #ifndef PACTFS_REPLICA_CLIENTS_LEASE_HORIZON_H
 #define PACTFS_REPLICA_CLIENTS_LEASE_HORIZON_H
@@ -42,7 +44,7 @@ struct lease_news {
 
 /* How long to wait for a lease that has just been granted, with a margin for clock drift. */
 struct lease_bounds {
-    uint64_t longest;          /* 0: the contract has no client leases */
+    uint64_t longest;          /* 0: no read rests on a lease */
     uint64_t of_other_history; /* its primary may serve until its own lease ends, too */
 };
 
