@@ -8,6 +8,8 @@ versions_sources = files('versions_test.c', 'versions_random.c', 'scripted.c', '
   '../reconcile/rows.c', '../reconcile/script.c')
 test('whole versions', executable('whole_versions_test', versions_sources, dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'],
   timeout: 120)
+test('known sets', executable('known_sets_test', 'known_sets_test.c', 'together.c', 'world.c', '../fs/fixture.c',
+  dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'], timeout: 120)
 # Whom they tell, and when: real replicas in the simulator.
 test('spread', executable('spread_test', 'spread_test.c', 'sites.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])
 test('upkeep', executable('upkeep_test', 'upkeep_test.c', 'three_sites.c', dependencies: [sim_dep, cmocka]), suite: ['unit', 'computing'])

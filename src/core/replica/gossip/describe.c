@@ -4,6 +4,7 @@
  * the versions that it meant (reconcile/versions.h): their roots, their last changes, and the set
  * of files that they belong to. And the version that an open file goes on with.
  */
+#include "core/base/grow.h"
 #include "core/fs/db_files.h"
 #include "core/fs/inode.h"
 #include "core/replica/gossip/merging.h"
@@ -13,8 +14,10 @@
 #include "core/replica/reconcile/trace.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
-#define DEPTH_MOST 2048u
+#define DEPTH_MOST    2048u
+#define WORTH_KEEPING 32u /* ancestors: a volume without such depths needs no cache */
 
 void journal_set_machine(struct journal *j, const char *name)
 {
@@ -90,52 +93,99 @@ static enum err name_file(struct author *a, uint64_t ino, uint64_t *dir, struct 
 static enum err is_marked(struct author *a, const struct inode *dir, bool *yes)
 {
     const struct fs_op op = {
-        .code = FS_GETXATTR, .ino = dir->ino, .name = bytes_from("user.pactfs.together")};
+        .code = FS_GETXATTR, .ino = dir->ino, .name = bytes_from(SET_MARK_NAME)};
     struct fs_result result;
     *yes = false;
     return dir->xattr_bytes ? ask(a, op, &result, yes) : OK;
 }
 
-/* `rm -r` takes the names that show it, and the rest of the removal belongs to the set too. Of all
- * directories only a set has a trace of its contents. */
 static enum err is_repository(struct author *a, uint64_t dir, bool *yes)
 {
-    enum fs_code code = a->change->op.code;
     struct fs_attr attr = {.ino = dir};
-    struct trace changed = {0};
     enum err err = OK;
     for (uint32_t i = 0; err == OK && attr.ino && i < REPOSITORY_NAMES; i++)
         err = find(a, dir, repository_name(i), &attr);
-    if (err == OK && !attr.ino && (code == FS_UNLINK || code == FS_RMDIR))
-        err = trace_get(a->ws, dir, TRACE_CONTENTS, &changed);
-    *yes = attr.ino || trace_is(&changed);
+    *yes = attr.ino;
     return err;
+}
+
+/* `rm -r` takes the names that show a repository, and the rest of the removal belongs to the set
+ * too. Of all directories only a set has a trace of its contents. */
+static enum err as_set(struct author *a, const struct inode *dir, bool removes,
+                       struct set_above *out)
+{
+    struct fs_attr git = {0};
+    struct trace changed = {0};
+    bool shows = false;
+    enum err err = find(a, dir->parent, bytes_from(SET_GIT_NAME), &git);
+    const bool named = git.ino == dir->ino;
+    if (err == OK && !named)
+        err = is_marked(a, dir, &shows);
+    if (err == OK && !named && !shows)
+        err = is_repository(a, dir->ino, &shows);
+    if (err == OK && !named && !shows && removes)
+        err = trace_get(a->ws, dir->ino, TRACE_CONTENTS, &changed);
+    *out = (struct set_above){.ino = named || shows || trace_is(&changed) ? dir->ino : 0,
+                              .parent = dir->parent,
+                              .reason = named   ? SET_BY_NAME
+                                        : shows ? SET_BY_CONTENTS
+                                                : SET_BY_TRACE};
+    return err;
+}
+
+/* The directories from one upwards, as far as they have to be read. */
+struct climb {
+    struct set_question from;
+    struct set_above *steps; /* malloc'ed: each as a set, and with the next directory */
+    uint32_t count, room;
+    uint32_t certain;        /* so many, from the lowest on, have DEPTH_MOST or all above them */
+    struct set_above beyond; /* the set above all of them */
+};
+
+/* It reads twice as far as one answer needs, so that the answers for the lower half can be kept. */
+static enum err climb(struct author *a, struct climb *c)
+{
+    struct set_question at = c->from;
+    while (at.dir > FS_ROOT_INO && !known_sets_get(&a->j->sets, at, &c->beyond)) {
+        struct inode inode;
+        if (c->count == 2 * DEPTH_MOST) {
+            c->certain = DEPTH_MOST;
+            return OK;
+        }
+        enum err err = get_inode(a, at.dir, &inode);
+        if (err != OK || !inode_is_dir(&inode) || !inode.nlink)
+            return err;
+        c->steps = grow(c->steps, c->count, &c->room, sizeof *c->steps);
+        err = as_set(a, &inode, at.removes, &c->steps[c->count++]);
+        if (err != OK)
+            return err;
+        at.dir = inode.parent;
+    }
+    c->certain = c->count;
+    return OK;
 }
 
 /* The uppermost directory above, or this one, that is a set. */
 static enum err find_set_above(struct author *a, uint64_t dir)
 {
-    const struct bytes git = bytes_from(".git");
     struct apart_change *change = a->change;
-    struct inode inode = {0};
-    enum err err = OK;
-    for (uint32_t i = 0; err == OK && i < DEPTH_MOST && dir > FS_ROOT_INO;
-         i++, dir = inode.parent) {
-        struct fs_attr attr = {0};
-        bool marked = false;
-        err = get_inode(a, dir, &inode);
-        if (err != OK || !inode_is_dir(&inode) || !inode.nlink)
-            return err;
-        err = find(a, inode.parent, git, &attr);
-        if (err == OK)
-            err = is_marked(a, &inode, &marked);
-        if (err == OK && attr.ino != dir && !marked)
-            err = is_repository(a, dir, &marked);
-        if (attr.ino == dir || marked) {
-            change->set = dir;
-            change->set_dir = inode.parent;
-            change->set_name = attr.ino == dir ? git : (struct bytes){0};
-        }
+    struct known_sets *known = &a->j->sets;
+    const bool removes = change->op.code == FS_UNLINK || change->op.code == FS_RMDIR;
+    struct climb c = {.from = {dir, removes}};
+    const enum err err = climb(a, &c);
+    const bool keeps = known->entries || c.count >= WORTH_KEEPING;
+    struct set_above set = c.beyond;
+    for (uint32_t i = c.count; i-- > 0;) {
+        set = set.ino ? set : c.steps[i];
+        if (keeps && i < c.certain)
+            known_sets_put(known, (struct set_question){i ? c.steps[i - 1].parent : dir, removes},
+                           set);
+    }
+    free(c.steps);
+    if (err == OK && set.ino) {
+        change->set = set.ino;
+        change->set_dir = set.parent;
+        change->set_name = set.reason == SET_BY_NAME ? bytes_from(SET_GIT_NAME) : (struct bytes){0};
     }
     return err;
 }

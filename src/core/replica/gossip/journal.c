@@ -63,6 +63,7 @@ static void forget_all(struct journal *j)
     for (uint32_t i = 0; i < j->count; i++)
         record_free(j->records[i]);
     j->count = j->planned_count = j->unapplied = 0;
+    known_sets_clear(&j->sets);
 }
 
 void journal_free(struct journal *j)
@@ -247,6 +248,7 @@ void plan_end(struct journal *j, struct workspace *ws)
     size_t room = STATE_FIX + PAST_BYTES(j->plan.past.count);
     struct cursor c = cursor_over(arena_alloc(&ws->arena, room), room);
     struct bytes value = {c.at, room};
+    known_sets_note(&j->sets, ws, j->options.volume);
     j->plan.commits++;
     put_u8(&c, STATE_FORM);
     put_u64(&c, j->plan.commits);

@@ -13,6 +13,7 @@ core_sources += files(
   'pull.c',
   'give.c',
   'journal.c',
+  'known_sets.c',
   'lazy.c',
   'level.c',
   'omitted.c',

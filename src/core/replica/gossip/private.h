@@ -36,6 +36,7 @@
 #include "core/replica/gossip/describe.h"
 #include "core/replica/gossip/discarded.h"
 #include "core/replica/gossip/journal.h"
+#include "core/replica/gossip/known_sets.h"
 #include "core/replica/gossip/merging.h"
 #include "core/replica/gossip/omitted.h"
 #include "core/replica/gossip/optimistic/bundle.h"
@@ -119,6 +120,7 @@ struct journal {
     char machine[APART_MACHINE_MAX + 1];
     bool defers, deviated;
     struct backlog backlog;
+    struct known_sets sets; /* describe.c */
     struct {
         uint32_t reruns; /* since the last commit, for want of objects */
         uint64_t read;   /* bytes of pages */
