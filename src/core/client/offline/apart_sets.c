@@ -17,7 +17,7 @@
 #include "core/replica/reconcile/trace.h"
 
 #define DEPTH_MOST 2048u
-#define PLACES     1024u /* directories whose set is remembered */
+#define PLACES     8192u /* directories whose set is remembered */
 
 struct set {
     uint64_t ino, dir; /* 0: there is none */
@@ -29,10 +29,11 @@ struct looking {
     const struct apart_agent *a;
     struct fs_volume volume;
     struct arena arena;
-    struct {
+    struct known {
         uint64_t dir;
         struct set set;
     } known[PLACES];
+    uint64_t way[2 * DEPTH_MOST + 1]; /* of set_above */
 };
 
 /* --- the copy, as it is sent --- */
@@ -117,20 +118,38 @@ static struct bytes name_of_dir(struct looking *l, uint64_t parent, uint64_t dir
     return name;
 }
 
-/* The uppermost directory above (or this one) that is a set. */
+static struct known *known_at(struct looking *l, uint64_t dir)
+{
+    return &l->known[checksum64(&dir, sizeof dir, 0) % PLACES];
+}
+
+static struct set as_set(struct looking *l, uint64_t dir, uint64_t parent)
+{
+    const struct bytes git = bytes_from(".git");
+    if (find(l, parent, git) == dir)
+        return (struct set){.ino = dir, .dir = parent, .name = git};
+    if (is_marked(l, dir) || is_repository(l, dir))
+        return (struct set){.ino = dir, .dir = parent, .name = name_of_dir(l, parent, dir)};
+    return (struct set){0};
+}
+
+/* The uppermost directory above (or this one) that is a set. It climbs to a known directory, or
+ * twice as far as one answer needs, so that the answers for the lower half can be kept. */
 static struct set set_above(struct looking *l, uint64_t dir)
 {
-    struct set set = {0};
     struct inode inode;
-    const struct bytes git = bytes_from(".git");
-    for (uint32_t i = 0; i < DEPTH_MOST && dir && dir != FS_ROOT_INO; i++, dir = inode.parent) {
-        if (!get_inode(l, dir, &inode) || !inode_is_dir(&inode))
-            return set;
-        if (find(l, inode.parent, git) == dir)
-            set = (struct set){.ino = dir, .dir = inode.parent, .name = git};
-        else if (is_marked(l, dir) || is_repository(l, dir))
-            set = (struct set){
-                .ino = dir, .dir = inode.parent, .name = name_of_dir(l, inode.parent, dir)};
+    uint32_t count = 0;
+    for (l->way[0] = dir; count < 2 * DEPTH_MOST && dir != FS_ROOT_INO; l->way[++count] = dir) {
+        if (known_at(l, dir)->dir == dir || !get_inode(l, dir, &inode) || !inode_is_dir(&inode))
+            break;
+        dir = inode.parent;
+    }
+    const uint32_t certain = count < 2 * DEPTH_MOST ? count : DEPTH_MOST;
+    struct set set = known_at(l, dir)->dir == dir ? known_at(l, dir)->set : (struct set){0};
+    while (count--) {
+        set = set.ino ? set : as_set(l, l->way[count], l->way[count + 1]);
+        if (count < certain)
+            *known_at(l, l->way[count]) = (struct known){l->way[count], set};
     }
     return set;
 }
@@ -148,12 +167,7 @@ static struct set database(struct looking *l, uint64_t dir, struct bytes name)
 
 static struct set set_of(struct looking *l, uint64_t dir, struct bytes name)
 {
-    uint64_t place = checksum64(&dir, sizeof dir, 0) % PLACES;
-    if (l->known[place].dir != dir) {
-        l->known[place].dir = dir;
-        l->known[place].set = set_above(l, dir);
-    }
-    struct set set = l->known[place].set;
+    const struct set set = set_above(l, dir);
     return set.ino || !name.len ? set : database(l, dir, name);
 }
 
