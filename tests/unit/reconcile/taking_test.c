@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "core/fs/inode.h"
 #include "core/replica/budget.h"
 #include "core/replica/reconcile/take.h"
 
@@ -204,6 +205,53 @@ static void a_change_beyond_the_budget_is_refused(void **state)
     end_removals(&r);
 }
 
+/* As when a program truncates the file and writes it anew (`whole`), or only truncates it. */
+static void truncate_huge_file(bool whole)
+{
+    const struct apart_piece piece = {0, text_bytes("new")};
+    const struct apart_contents contents = {
+        .size = piece.bytes.len, .whole = whole, .count = whole, .pieces = &piece};
+    struct removals r = {0};
+    struct replica_status before, after;
+    struct fs_attr attr;
+    begin_removals(&r, 0, 0);
+    const uint64_t ino = fixture_make(&r.f, FS_ROOT_INO, "huge"), names = count_names(&r.f);
+    for (uint64_t block = 0; block < 2 * FS_TRIM_MAX + 10; block++) {
+        assert_int_equal(fixture_write(&r.f, ino, block * (uint64_t)BLOCK_SIZE, "old"), OK);
+        if (block % 256 == 0)
+            fixture_sync(&r.f);
+    }
+    const uint64_t seen = store_last_stamp(r.f.store).time;
+    const struct apart_change change = {.when = {UINT64_C(1) << 62 | 2, MACHINE},
+                                        .seen = seen,
+                                        .spare = 2000000,
+                                        .subject = ino,
+                                        .contents = &contents,
+                                        .op = {.code = FS_WRITE, .now = 1, .ino = ino}};
+    r.changes[0] = file_made(1, seen, &r.arena);
+    r.changes[1] = (struct sent){.number = 2, .bytes = change_encode(&change, &r.arena)};
+    r.changes[2] = file_made(3, seen, &r.arena);
+    replica_status(r.f.replica, &before);
+    assert_int_equal(send_changes(&r.f, r.changes, 3, &r.request), OK);
+    replica_status(r.f.replica, &after);
+    assert_in_range(after.commits - before.commits, 3, 8);
+    assert_int_equal(r.request.result.taken, 3);
+    assert_int_equal(r.request.result.value.len, 3);
+    assert_int_equal(r.request.result.value.data[1], APART_DONE);
+    assert_int_equal(count_names(&r.f), names + 2); /* its own steps are no conflict */
+    assert_int_equal(fixture_getattr(&r.f, ino, &attr), OK);
+    assert_int_equal(attr.size, 3);
+    assert_string_equal(fixture_read(&r.f, ino, 0, 3), whole ? "new" : "old");
+    end_removals(&r);
+}
+
+static void a_huge_file_is_truncated_in_steps(void **state)
+{
+    (void)state;
+    truncate_huge_file(false);
+    truncate_huge_file(true);
+}
+
 /* To a volume that nobody can take along they are no changes. */
 static void not_everywhere(void **state)
 {
@@ -222,6 +270,7 @@ int main(void)
         cmocka_unit_test(each_once),
         cmocka_unit_test(trees_are_removed_in_bounded_batches),
         cmocka_unit_test(a_change_beyond_the_budget_is_refused),
+        cmocka_unit_test(a_huge_file_is_truncated_in_steps),
         cmocka_unit_test(not_everywhere),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -446,8 +446,56 @@ static enum err write_in_place(struct replay *r, uint64_t ino)
     return err == OK ? write_contents(r, ino, &plain) : err;
 }
 
+/* One step towards the size from which the change begins to write. r->result.again: more follow. */
+static enum err shorten(struct replay *r, uint64_t ino)
+{
+    const struct apart_contents *contents = r->change->contents;
+    struct fs_op op = r->plain;
+    op.code = FS_SETATTR;
+    op.ino = ino;
+    op.set = FS_SET_SIZE;
+    op.attr.size = contents->whole ? 0 : contents->size;
+    return fs_apply(r->ws, r->apart->volume, &op, &r->result);
+}
+
+enum err shorten_first(struct replay *r)
+{
+    enum err err = shorten(r, r->shortens);
+    if (err == OK)
+        err = renew_version(r, &r->result.attr);
+    if (err != OK)
+        return err;
+    r->out->continues = true;
+    return is_legacy(r->apart) ? note_contents(r, r->shortens, false)
+                               : version_note_contents(r, r->shortens, false);
+}
+
+/* AGAIN: an offline client's change frees too much for one commit. Gossip's authors have made a
+ * change of each step. */
+static enum err check_truncation(struct replay *r, uint64_t ino)
+{
+    const struct apart_contents *contents = r->change->contents;
+    const uint64_t mark = ws_mark(r->ws), size = contents->whole ? 0 : contents->size;
+    struct object_version stored;
+    struct inode inode;
+    if (r->change->past || contents->appends || !ws_supplied(r->ws, key_inode(ino), &stored))
+        return OK;
+    enum err err = get_inode(r, ino, &inode);
+    if (err != OK || inode.size <= size || (inode.size - size) / BLOCK_SIZE < FS_TRIM_MAX)
+        return err;
+    err = shorten(r, ino);
+    ws_rollback(r->ws, mark);
+    if (err != OK || !r->result.again)
+        return err;
+    r->shortens = ino;
+    return ERR_AGAIN;
+}
+
 enum err write_own(struct replay *r, uint64_t ino)
 {
+    const enum err err = check_truncation(r, ino);
+    if (err != OK)
+        return err;
     /* With a past each change comes once, and what its author appended to may be undone. */
     bool appends = r->change->contents->appends && !r->change->past && !MUTANT(apart_appends_twice);
     return appends ? write_in_place(r, ino) : write_contents(r, ino, r->change->contents);

@@ -41,6 +41,7 @@ struct replay {
     struct fs_result result;
     uint64_t spare;    /* the next number */
     uint64_t wrote;    /* the file that has the author's contents; 0: none */
+    uint64_t shortens; /* the file whose truncation needs a step first; 0: none */
     uint32_t restored; /* names that came back */
     struct link room;  /* AP9, AP10: the directory that was made for it; ino 0: none was */
     uint64_t set;      /* AP10: what change->set is here */
@@ -95,6 +96,8 @@ enum err act_as(struct replay *r, struct fs_op *op, struct stamp when);
 enum err act(struct replay *r, struct fs_op *op);
 /* The same for what a person did not ask for: no traces. */
 enum err act_quietly(struct replay *r, struct fs_op *op);
+/* After a change of this file: its change time is later than before. */
+enum err renew_version(struct replay *r, const struct fs_attr *attr);
 /* If it is there. Where that is not known yet, the replay ends with NEED. */
 void drop_trace(struct replay *r, uint64_t ino, uint64_t part);
 /* As trace_put, of one that the same commit may drop again. */
@@ -195,6 +198,8 @@ enum err settle_contents(struct replay *r, uint64_t ino, const struct trace *the
 enum err write_contents(struct replay *r, uint64_t ino, const struct apart_contents *contents);
 /* The author's contents, into its own version, or one that it has seen. */
 enum err write_own(struct replay *r, uint64_t ino);
+/* In the place of the change: one step of the truncation of r->shortens, as its author's. */
+enum err shorten_first(struct replay *r);
 /* Nothing is left of the file. */
 enum err write_anew(struct replay *r);
 /* Has the volume itself been asked for this append, and done it? */

@@ -81,7 +81,7 @@ void drop_trace(struct replay *r, uint64_t ino, uint64_t part)
 
 /* Clients take a file's change time for its version. But the parts of an offline change all have
  * one time, and a concurrent change may have an earlier one than the file. */
-static enum err renew_version(struct replay *r, const struct fs_attr *attr)
+enum err renew_version(struct replay *r, const struct fs_attr *attr)
 {
     struct object_version supplied;
     struct trace theirs = {0};
@@ -308,6 +308,11 @@ enum err apart_replay(const struct apart *apart, const struct apart_change *chan
     enum err err = replay_one(&r, &routed);
     if (r.incomplete)
         err = ERR_NEED;
+    if (err == ERR_AGAIN && r.shortens) {
+        ws_rollback(apart->ws, mark);
+        *out = (struct apart_outcome){0};
+        err = shorten_first(&r);
+    }
     if (err == ERR_AGAIN) { /* more is needed first: of the author, or of a task */
         ws_rollback(apart->ws, mark);
         out->waits = apart->task != NULL;

@@ -148,6 +148,7 @@ struct apart_outcome {
     struct stamp other; /* the change that it met; ZERO: none */
     bool listed;        /* the list of conflicts has it already */
     bool waits;         /* nothing was done: it is replayed again after apart.task */
+    bool continues;     /* only a step of its truncation was done: it is to be replayed again */
 };
 
 #define APART_PAIRS 4u

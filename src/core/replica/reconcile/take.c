@@ -139,18 +139,16 @@ static uint64_t true_time(const struct apart *apart, const struct batch *batch, 
 }
 
 static enum err take_one(const struct apart *apart, const struct batch *batch, uint32_t i,
-                         enum apart_fate *fate)
+                         struct apart_outcome *outcome)
 {
     struct apart_change change;
-    struct apart_outcome outcome;
     enum err err = change_decode(batch->changes[i].bytes, &apart->ws->arena, &change);
     if (err != OK || change.when.node != batch->node || change.versions)
         return ERR_INVAL;
     change.when.time = true_time(apart, batch, change.when.time);
-    err = apart_replay(apart, &change, &outcome);
-    *fate = outcome.fate;
-    if (err == OK && is_worth_telling(outcome.fate) && !outcome.listed)
-        tell_people(apart, &change, &outcome, batch->changes[i].number);
+    err = apart_replay(apart, &change, outcome);
+    if (err == OK && is_worth_telling(outcome->fate) && !outcome->listed)
+        tell_people(apart, &change, outcome, batch->changes[i].number);
     return err;
 }
 
@@ -245,14 +243,16 @@ enum err take_changes(const struct apart *apart, const struct fs_op *op, struct 
             ws_clear_needs(apart->ws);
             return ERR_LIMIT;
         }
-        fate = APART_NOTHING;
-        err = again ? OK : take_one(&taking, &batch, count, &fate);
+        struct apart_outcome outcome = {.fate = APART_NOTHING};
+        err = again ? OK : take_one(&taking, &batch, count, &outcome);
+        fate = outcome.fate;
         needs |= err == ERR_NEED;
         if (needs) { /* the rest is looked at for what it needs, too: all is fetched at once */
             fate = APART_DONE;
             continue;
         }
-        if (err != OK)
+        result->again = err == OK && outcome.continues; /* with the same batch, from this change */
+        if (err != OK || result->again)
             break;
         fates[count] = (uint8_t)fate;
         if (!again && !sent->more && !is_asked(fate))

@@ -20,6 +20,11 @@ struct object_key trace_key(uint64_t ino, uint64_t part)
     return (struct object_key){OBJECT_ORPHAN, ino | TRACE_BIT, part};
 }
 
+uint64_t trace_inode(const struct object_key *key)
+{
+    return key->ino & ~TRACE_BIT;
+}
+
 bool trace_is_key(const struct object_key *key)
 {
     return key->kind == OBJECT_ORPHAN && (key->ino & TRACE_BIT);

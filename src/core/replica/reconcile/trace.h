@@ -98,6 +98,7 @@ struct trace {
 
 struct object_key trace_key(uint64_t ino, uint64_t part);
 bool trace_is_key(const struct object_key *key);
+uint64_t trace_inode(const struct object_key *key); /* of such a key */
 /* OK, also when there is none: then `when` is ZERO. NEED, CORRUPT. The name lives until ws_reset.
  */
 enum err trace_get(struct workspace *ws, uint64_t ino, uint64_t part, struct trace *out);
