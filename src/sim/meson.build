@@ -11,7 +11,7 @@ sim_sources += files('run/run.c', 'run/run_check.c', 'run/run_clients.c', 'run/r
 sim_sources += files('scenario/strike.c', 'run/run_strikes.c', 'search/plan.c', 'search/search.c', 'search/subjects.c')
 sim_sources += files('observer/events.c', 'observer/invariants.c', 'observer/observer.c', 'observer/records.c', 'observer/state.c')
 # acts of a history as operations of the file service
-sim_sources += files('acts/acts.c', 'acts/acts_ops.c', 'acts/acts_text.c', 'acts/look.c',
+sim_sources += files('acts/acts.c', 'acts/acts_ops.c', 'acts/acts_text.c', 'acts/bulk.c', 'acts/look.c',
   'acts/rot.c', 'acts/share.c')
 # the registry of a cell
 sim_sources += files('registry/registry.c', 'registry/registry_calls.c', 'registry/registry_watch.c')

@@ -92,13 +92,18 @@ foreach preset, count : {'offline': 4000, 'strong': 2000, 'mirror': 2000, 'confi
   test('sim_bulk_' + preset, pactfs, suite: ['sim', 'computing'], timeout: 300, args: ['sim', files('../../scenarios/bulk-trees.scn'),
     '--seed', '1', '--no-shrink', '--set', 'contract=' + preset, '--set', 'option.bulk-files=@0@'.format(count)])
 endforeach
-bulk_runs = {'huge': ['strong', 'bulk-blocks=30000'], 'reads': ['strong', 'bulk-reads=60000']}
+bulk_runs = {'huge': ['strong', 'bulk-blocks=30000'], 'huge_offline': ['offline', 'bulk-blocks=20000'], 'reads': ['strong', 'bulk-reads=60000']}
 foreach preset : ['strong', 'large', 'mirror', 'fast-read', 'config', 'offline', 'edge', 'calendar', 'vm']
   bulk_runs += {'deep_' + preset: [preset, 'bulk-depth=600']}
 endforeach
 foreach name, words : bulk_runs
   test('sim_bulk_' + name, pactfs, suite: ['sim', 'computing'], timeout: 300, args: ['sim', files('../../scenarios/bulk-trees.scn'),
     '--seed', '1', '--no-shrink', '--set', 'contract=' + words[0], '--set', 'option.bulk-files=20', '--set', 'option.' + words[1]])
+endforeach
+foreach preset, words : {'local': ['system=volume', 'nodes=1'], 'bft': ['system=byzantine', 'nodes=4']}
+  test('sim_bulk_' + preset, pactfs, suite: ['sim', 'computing'], timeout: 300, args: ['sim', files('../../scenarios/bulk-trees.scn'),
+    '--seed', '1', '--no-shrink', '--set', words[0], '--set', words[1], '--set', 'contract=' + preset,
+    '--set', 'option.bulk-depth=600', '--set', 'option.bulk-blocks=5000'])
 endforeach
 # Shrunk runs that once broke a promise.
 test('pinned', python, suite: ['sim', 'computing'], timeout: 600, args: [files('pinned_test.py'), pactfs])

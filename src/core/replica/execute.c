@@ -39,6 +39,7 @@
 #include "core/replica/execute_private.h"
 #include "core/replica/growth.h"
 #include "core/replica/reconcile/take.h"
+#include "core/store/reader_peak.h"
 
 #define ALONE_AFTER  4u
 #define GROWTH_MOST  (4u << 20)   /* of one request: with so much left nobody looks closer */
@@ -295,6 +296,7 @@ static bool execution(struct request *request)
         request->began = store_last_stamp(replica->store);
     for (;;) {
         request->err = execution_run(&run, &request->ws);
+        store_note_reader(replica->store, request->ws.arena.held);
         if (run.has_failed) {
             request->stage = STAGE_END;
             return true;

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "core/store/cleaner.h"
+#include "core/store/reader_peak.h"
 #include "core/store/space.h"
 #include "core/store/start.h"
 #include "core/store/store_private.h"
@@ -534,6 +535,17 @@ static uint64_t log_bytes(const struct store *store)
     for (uint32_t i = table->count - spare_count(store); i < table->count; i++)
         bytes += table->items[i]->reserved;
     return bytes;
+}
+
+void store_note_reader(struct store *store, size_t bytes)
+{
+    if (bytes > store->reader_peak)
+        store->reader_peak = bytes;
+}
+
+size_t store_reader_peak(const struct store *store)
+{
+    return store->reader_peak;
 }
 
 void store_status(struct store *store, struct store_status *out)

@@ -234,6 +234,7 @@ struct store {
     } index_damage;
     struct overlay overlays[2];
     struct overlay *active, *frozen; /* frozen: NULL, or what the checkpoint under way writes */
+    size_t reader_peak;              /* reader_peak.h */
     struct vacancies vacancies;
     struct checkpoint checkpoint;
     struct place checkpoint_place; /* log position of the last checkpoint */

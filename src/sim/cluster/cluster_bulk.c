@@ -1,105 +1,91 @@
 /* SPDX-License-Identifier: MIT
  *
- * cluster_bulk.c: see cluster_bulk.h. Its purpose is the promise `budget` (sim/run/run.c): no event
- * may do work in proportion to such a tree.
+ * cluster_bulk.c: see cluster_bulk.h.
  */
 #include "sim/cluster/cluster_bulk.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-
 #include "core/contract/traits.h"
-#include "core/fs/inode.h"
+#include "sim/acts/bulk.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_lazy.h"
-#include "sim/work.h"
 
-#define NAME_SIZE 16u
-#define LISTED    256u /* entries in one request */
-#define ATTEMPTS  4u   /* of the transaction */
-#define REST_NS   UINT64_C(20000000)
-#define WORK_NS   1000u /* for reading an index entry */
+#define REST_NS UINT64_C(20000000)
 
-struct bulk {
+struct bulk_cluster {
     struct cluster *cluster;
-    struct cluster_agent *agent;
-    struct executor *executor;
-    struct request request;
-    uint32_t files, reads;
-    bool is_over;      /* the awaited call */
-    enum err expected; /* of it */
-    enum err err;      /* of the transaction */
+    struct cluster_agent *agent; /* the worker's */
+    struct executor *executor;   /* that client's, or its transaction's */
+    struct isolated isolated;
+    bool is_over; /* the awaited call */
+    enum err err; /* of it */
 };
 
 /* --- calls --- */
-
-static bool is_broken(const struct bulk *b)
-{
-    return cluster_run(b->cluster)->result->broken;
-}
 
 static bool has_ended(struct cluster *cluster)
 {
     return *cluster->own_over;
 }
 
+static void settled(void *ctx, enum err err)
+{
+    struct bulk_cluster *b = ctx;
+    b->err = err;
+    b->is_over = true;
+}
+
 static void answered(struct request *request)
 {
-    OWNER(request, struct bulk, request)->is_over = true;
+    settled(request->ctx, request->err);
 }
 
-static void await(struct bulk *b, const char *what, const enum err *err)
+static enum err await(struct bulk_cluster *b)
 {
-    struct run *run = cluster_run(b->cluster);
     b->cluster->own_over = &b->is_over;
-    if (!cluster_wait(b->cluster, has_ended, run->scenario->heal_ns)) {
-        run_broken(run, "progress", "the bulk program waits for %s", what);
+    const bool ended =
+        cluster_wait(b->cluster, has_ended, cluster_run(b->cluster)->scenario->heal_ns);
+    if (!ended)
         remote_give_up(b->agent->stack.remote);
-    } else if (*err != b->expected) {
-        run_broken(run, "error", "the bulk program gets %s from %s", err_name(*err), what);
-    }
     b->is_over = false;
+    return ended ? b->err : ERR_TIMEOUT;
 }
 
-static const struct fs_result *perform(struct bulk *b, struct fs_op op)
+static enum err perform(void *ctx, enum bulk_client client, struct request *request)
 {
-    char text[256];
-    if (is_broken(b))
-        return &b->request.result;
-    request_end(&b->request);
-    request_begin(&b->request);
-    b->request.op = op;
-    b->request.op.cred.checked = true;
-    b->request.done = answered;
-    b->is_over = b->executor->ops->execute(b->executor, &b->request);
-    await(b, fs_op_print(&op, text, sizeof text), &b->request.err);
-    return &b->request.result;
+    struct bulk_cluster *b = ctx;
+    struct executor *executor =
+        client == BULK_WORKER ? b->executor : agent_executor(b->cluster->agents);
+    request->ctx = b;
+    request->done = answered;
+    return executor->ops->execute(executor, request) ? request->err : await(b);
 }
 
-static uint64_t make_directory(struct bulk *b, uint64_t dir, const char *name)
+static void begin(void *ctx)
 {
-    const struct fs_op op = {.code = FS_MKDIR, .ino = dir, .name = bytes_from(name), .mode = 0755};
-    return perform(b, op)->attr.ino;
+    struct bulk_cluster *b = ctx;
+    isolated_init(&b->isolated, remote_executor(b->agent->stack.remote), ++b->cluster->isolated);
+    isolated_begin(&b->isolated, false, settled, b);
+    const enum err err = await(b);
+    if (err != OK)
+        run_broken(cluster_run(b->cluster), "error", "a bulk transaction begins with %s",
+                   err_name(err));
+    b->executor = &b->isolated.executor;
 }
 
-/* `op` is performed for the name of each file. */
-static void for_each_file(struct bulk *b, struct fs_op op)
+static enum err commit(void *ctx)
 {
-    for (uint32_t i = 0; i < b->files && !is_broken(b); i++) {
-        char name[NAME_SIZE];
-        (void)snprintf(name, sizeof name, "file%u", i);
-        op.name = bytes_from(name);
-        op.name2 = op.ino2 ? op.name : (struct bytes){NULL, 0};
-        perform(b, op);
+    struct bulk_cluster *b = ctx;
+    enum err err = ERR_ABORTED;
+    b->executor = agent_executor(b->agent);
+    if (!cluster_run(b->cluster)->result->broken) {
+        isolated_commit(&b->isolated, settled, b);
+        err = await(b);
     }
+    isolated_free(&b->isolated);
+    return err;
 }
 
-static void create_files(struct bulk *b, uint64_t dir)
-{
-    for_each_file(b, (struct fs_op){.code = FS_MKNOD, .ino = dir, .mode = FS_REG | 0644});
-}
-
-/* --- stages --- */
+/* --- the cluster --- */
 
 static bool never(struct cluster *cluster)
 {
@@ -108,19 +94,21 @@ static bool never(struct cluster *cluster)
 }
 
 /* Asking after each event would take longer than all the rest. */
-static void rest(struct bulk *b)
+static void rest(void *ctx)
 {
-    struct run *run = cluster_run(b->cluster);
+    struct cluster *cluster = ((struct bulk_cluster *)ctx)->cluster;
+    struct run *run = cluster_run(cluster);
     const uint64_t end = sim_now(run->sim) + run->scenario->heal_ns;
-    for (const char *why; !is_broken(b) && (why = cluster_unrest(b->cluster));) {
+    for (const char *why; !run->result->broken && (why = cluster_unrest(cluster));) {
         if (sim_now(run->sim) > end)
             run_broken(run, "progress", "after the bulk program: %s", why);
-        cluster_wait(b->cluster, never, REST_NS);
+        cluster_wait(cluster, never, REST_NS);
     }
 }
 
-static void partition(struct bulk *b, bool begins)
+static void partition(void *ctx, bool begins)
 {
+    struct bulk_cluster *b = ctx;
     const bool is_lazy = cluster_is_lazy(b->cluster);
     const uint64_t node = is_lazy ? UINT64_C(1) << b->cluster->nodes[0].number : 0;
     if (is_lazy || b->agent->stack.offline)
@@ -128,169 +116,18 @@ static void partition(struct bulk *b, bool begins)
                           begins);
 }
 
-/* As another client sees it, when all replicas agree. */
-static void expect_entries(struct bulk *b, uint64_t dir, uint32_t expected)
-{
-    struct executor *own = b->executor;
-    struct fs_op op = {.code = FS_READDIR, .ino = dir, .offset = 2, .length = LISTED};
-    uint32_t count = 0;
-    rest(b);
-    b->executor = agent_executor(b->cluster->agents);
-    for (const struct fs_result *r; (r = perform(b, op))->entry_count && !is_broken(b);) {
-        count += r->entry_count;
-        op.offset = r->entries[r->entry_count - 1].cookie;
-    }
-    b->executor = own;
-    if (count != expected && !is_broken(b))
-        run_broken(cluster_run(b->cluster), "convergence", "a bulk directory has %u of %u entries",
-                   count, expected);
-}
-
-static void settled(void *ctx, enum err err)
-{
-    struct bulk *b = ctx;
-    b->err = err;
-    b->is_over = true;
-}
-
-/* It creates nothing, which would make the transaction write ahead, and so commit in steps. */
-static void read_much(struct bulk *b, uint64_t dir)
-{
-    b->expected = ERR_NOENT;
-    for (uint32_t i = 0; i < b->reads; i++) {
-        char name[NAME_SIZE];
-        (void)snprintf(name, sizeof name, "no%u", i);
-        perform(b, (struct fs_op){.code = FS_LOOKUP, .ino = dir, .name = bytes_from(name)});
-    }
-    b->expected = OK;
-    perform(b,
-            (struct fs_op){.code = FS_SETATTR, .ino = dir, .set = FS_SET_MODE, .attr.mode = 0700});
-}
-
-/* False: it was aborted, as when the store forgets a deletion that it has read. */
-static bool transact(struct bulk *b, void (*body)(struct bulk *b, uint64_t dir), uint64_t dir,
-                     bool may_abort)
-{
-    struct executor *own = b->executor;
-    struct isolated isolated;
-    isolated_init(&isolated, remote_executor(b->agent->stack.remote), ++b->cluster->isolated);
-    isolated_begin(&isolated, false, settled, b);
-    await(b, "its transaction", &b->err);
-    b->executor = &isolated.executor;
-    body(b, dir);
-    b->executor = own;
-    if (!is_broken(b)) {
-        isolated_commit(&isolated, settled, b);
-        await(b, "its commit", &(enum err){OK});
-    }
-    isolated_free(&isolated);
-    if (b->err != OK && (b->err != ERR_ABORTED || !may_abort))
-        run_broken(cluster_run(b->cluster), "error", "a bulk commit gets %s", err_name(b->err));
-    return b->err == OK;
-}
-
-static void remove_directory(struct bulk *b, uint64_t top, const char *name, uint64_t dir)
-{
-    if (dir)
-        for_each_file(b, (struct fs_op){.code = FS_UNLINK, .ino = dir});
-    perform(b, (struct fs_op){.code = FS_RMDIR, .ino = top, .name = bytes_from(name)});
-}
-
-static void work(struct bulk *b)
-{
-    const uint64_t top = make_directory(b, FS_ROOT_INO, "bulk");
-    const uint64_t from = make_directory(b, top, "from"), to = make_directory(b, top, "to");
-    const bool transacts =
-        contract_offers(&b->cluster->contract, FEATURE_TRANSACTIONS, "", NULL) == OK;
-    if (transacts && b->reads)
-        transact(b, read_much, from, false);
-    create_files(b, from);
-    expect_entries(b, from, b->files);
-    partition(b, true);
-    for_each_file(b, (struct fs_op){.code = FS_RENAME, .ino = from, .ino2 = to});
-    partition(b, false);
-    expect_entries(b, to, b->files);
-    for (uint32_t i = 1; transacts && !is_broken(b); i++)
-        if (transact(b, create_files, from, i < ATTEMPTS))
-            break;
-    expect_entries(b, from, transacts ? b->files : 0);
-    partition(b, true);
-    remove_directory(b, top, "from", transacts ? from : 0);
-    remove_directory(b, top, "to", to);
-    partition(b, false);
-    expect_entries(b, top, 0);
-    remove_directory(b, FS_ROOT_INO, "bulk", 0);
-    rest(b);
-}
-
-static void rename_in(struct bulk *b, uint64_t from, const char *name, uint64_t to)
-{
-    perform(b, (struct fs_op){.code = FS_RENAME,
-                              .ino = from,
-                              .name = bytes_from(name),
-                              .ino2 = to,
-                              .name2 = bytes_from(name)});
-}
-
-/* The tree grows at its top, where no call has ancestors to read. Its names alternate. */
-static void work_deep(struct bulk *b, uint32_t depth)
-{
-    static const char *const names[] = {"even", "odd"};
-    uint64_t *dirs = zarray(depth + 1, sizeof *dirs); /* from the bottom */
-    for (uint32_t i = 0; i < depth; i++) {
-        dirs[i] = make_directory(b, FS_ROOT_INO, names[i % 2]);
-        if (i > 0)
-            rename_in(b, FS_ROOT_INO, names[(i - 1) % 2], dirs[i]);
-    }
-    dirs[depth] = FS_ROOT_INO;
-    make_directory(b, FS_ROOT_INO, "moved");
-    partition(b, true);
-    rename_in(b, FS_ROOT_INO, "moved", dirs[0]);
-    partition(b, false);
-    expect_entries(b, dirs[0], 1);
-    remove_directory(b, dirs[0], "moved", 0);
-    for (uint32_t i = depth; i > 0; i--) {
-        if (i > 1)
-            rename_in(b, dirs[i - 1], names[i % 2], FS_ROOT_INO);
-        remove_directory(b, FS_ROOT_INO, names[(i - 1) % 2], 0);
-    }
-    rest(b);
-    free(dirs);
-}
-
-static void work_huge(struct bulk *b, uint64_t blocks)
-{
-    struct fs_op name = {
-        .code = FS_MKNOD, .ino = FS_ROOT_INO, .name = bytes_from("huge"), .mode = FS_REG | 0644};
-    const uint64_t ino = perform(b, name)->attr.ino;
-    struct fs_op write = {.code = FS_WRITE, .ino = ino, .value = bytes_from("x")};
-    for (; write.offset / (uint64_t)BLOCK_SIZE < blocks; write.offset += (uint64_t)BLOCK_SIZE)
-        perform(b, write);
-    perform(b, (struct fs_op){.code = FS_SETATTR, .ino = ino, .set = FS_SET_SIZE});
-    name.code = FS_UNLINK;
-    perform(b, name);
-    rest(b);
-}
-
 bool bulk_run(struct cluster *cluster)
 {
-    const struct scenario *scenario = cluster_run(cluster)->scenario;
-    const uint64_t files = scenario_option_number(scenario, "bulk-files", 0);
-    const uint64_t depth = scenario_option_number(scenario, "bulk-depth", 0);
-    const uint64_t blocks = scenario_option_number(scenario, "bulk-blocks", 0);
-    if (!files)
+    struct run *run = cluster_run(cluster);
+    if (!scenario_option_number(run->scenario, "bulk-files", 0))
         return true;
-    struct bulk b = {.cluster = cluster, .files = (uint32_t)files};
-    b.reads = (uint32_t)scenario_option_number(scenario, "bulk-reads", 0);
-    b.agent = &cluster->agents[cluster->agent_count - 1];
-    b.executor = agent_executor(b.agent);
-    sim_charge_work(cluster_run(cluster)->sim, WORK_NS);
-    request_begin(&b.request);
-    work(&b);
-    if (depth)
-        work_deep(&b, (uint32_t)depth);
-    if (blocks)
-        work_huge(&b, blocks);
-    request_abandon(&b.request);
-    return !is_broken(&b);
+    struct cluster_agent *agent = &cluster->agents[cluster->agent_count - 1];
+    struct bulk_cluster b = {.cluster = cluster, .agent = agent, .executor = agent_executor(agent)};
+    const bool transacts =
+        contract_offers(&cluster->contract, FEATURE_TRANSACTIONS, "", NULL) == OK;
+    bulk_work(
+        &(struct bulk_host){run, &b, perform, rest, partition, transacts ? begin : NULL, commit});
+    for (uint32_t i = 0; i < cluster->node_count; i++)
+        bulk_inspect(&cluster->nodes[i].base);
+    return !run->result->broken;
 }

@@ -10,6 +10,7 @@
  *          messages     1: each message to a replica is in the transcript
  *          failover-ms  of the contract; 1000 where the scenario has none
  *          pad, segment-bytes, overlay-bytes, replay-bytes, unsynced-ms   as of the system volume
+ *          bulk-files, bulk-depth, bulk-blocks   see sim/acts/bulk.h
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +18,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/chance.h"
+#include "sim/acts/bulk.h"
 #include "sim/acts/look.h"
 #include "sim/pbft/bft.h"
 #include "sim/scenario/contract.h"
@@ -39,15 +41,17 @@ static uint64_t option(const struct scenario *s, const char *key, uint64_t other
 static const char *refuses(const struct scenario *s)
 {
     static const char *const keys[] = {
-        "liars",        "lies",        "failover-ms", "pad",      "segment-bytes", "overlay-bytes",
-        "replay-bytes", "unsynced-ms", "owner",       "messages", "write-back"};
+        "liars",         "lies",         "failover-ms", "pad",        "segment-bytes",
+        "overlay-bytes", "replay-bytes", "unsynced-ms", "owner",      "messages",
+        "write-back",    "bulk-files",   "bulk-depth",  "bulk-blocks"};
     for (uint32_t i = 0; i < s->option_count; i++) {
         size_t k = 0;
         while (k < sizeof keys / sizeof *keys && strcmp(keys[k], s->options[i].key) != 0)
             k++;
         if (k == sizeof keys / sizeof *keys || option(s, keys[k], 0) != option(s, keys[k], 1))
             return "its options are numbers: liars, lies, failover-ms, pad, segment-bytes, "
-                   "overlay-bytes, replay-bytes, unsynced-ms, owner, messages, write-back";
+                   "overlay-bytes, replay-bytes, unsynced-ms, owner, messages, write-back, "
+                   "bulk-files, bulk-depth, bulk-blocks";
     }
     if (s->nodes % 3 != 1 || s->nodes < 4 || s->nodes > GROUP_MAX)
         return "it has 3f + 1 nodes: nodes = 4, 7, 10, 13 or 16";
@@ -139,6 +143,12 @@ static struct contract contract_for(const struct scenario *s)
     return c;
 }
 
+static enum err perform_bulk(void *ctx, enum bulk_client client, struct request *request)
+{
+    (void)client;
+    return bft_do(ctx, request);
+}
+
 static struct system *make(struct run *run)
 {
     const struct scenario *s = run->scenario;
@@ -166,6 +176,9 @@ static struct system *make(struct run *run)
         bft_client_begin(bft, &bft->clients[i], i);
     if (!run->result->broken)
         acts_make_files(&bft->acts, bft_do, bft);
+    bulk_work(&(struct bulk_host){.run = run, .ctx = bft, .perform = perform_bulk});
+    for (uint32_t i = 0; i < bft->node_count; i++)
+        bulk_inspect(&bft->nodes[i].base);
     if (option(s, "owner", 0))
         bft_owner_begin(bft);
     return &bft->system;

@@ -7,6 +7,7 @@
  *          unsynced-ms      no commit stays unsynced longer
  *          pad              bytes that values are made longer by, at most
  *          again            of a thousand reads that do not wait, so many must
+ *          bulk-files, bulk-depth, bulk-blocks   see sim/acts/bulk.h
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/chance.h"
+#include "sim/acts/bulk.h"
 #include "sim/scenario/contract.h"
 #include "sim/volume/volume.h"
 
@@ -30,8 +32,9 @@ static uint64_t option(const struct scenario *s, const char *key, uint64_t other
 }
 
 static const char *const option_keys[] = {
-    "segment-bytes",  "overlay-bytes", "replay-bytes", "pending-bytes", "clean-percent",
-    "spare-segments", "unsynced-ms",   "pad",          "again",
+    "segment-bytes", "overlay-bytes",  "replay-bytes", "pending-bytes",
+    "clean-percent", "spare-segments", "unsynced-ms",  "pad",
+    "again",         "bulk-files",     "bulk-depth",   "bulk-blocks",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -53,7 +56,8 @@ static const char *refuses(const struct scenario *s)
     uint64_t segment = option(s, "segment-bytes", SEGMENT_MIN);
     if (!options_known(s))
         return "its options are numbers: segment-bytes, overlay-bytes, replay-bytes, "
-               "pending-bytes, clean-percent, spare-segments, unsynced-ms, pad, again";
+               "pending-bytes, clean-percent, spare-segments, unsynced-ms, pad, again, "
+               "bulk-files, bulk-depth, bulk-blocks";
     if (s->nodes != 1)
         return "it has one node: nodes = 1";
     if (s->workload == WORKLOAD_BANK)
@@ -104,6 +108,15 @@ static void volume_free(struct system *system)
     free(v);
 }
 
+static enum err perform_bulk(void *ctx, enum bulk_client client, struct request *request)
+{
+    struct volume *v = ctx;
+    (void)client;
+    if (fs_takes_number(&request->op))
+        request->op.new_ino = agent_new_ino(v->agent);
+    return volume_do(v, request);
+}
+
 static struct system *make(struct run *run)
 {
     struct volume *v = zalloc(sizeof *v);
@@ -118,10 +131,13 @@ static struct system *make(struct run *run)
         v->slots[i].volume = v;
         v->slots[i].deed.acts = &v->acts;
     }
-    if (volume_begin(v))
-        return &v->system;
-    volume_free(&v->system);
-    return NULL;
+    if (!volume_begin(v)) {
+        volume_free(&v->system);
+        return NULL;
+    }
+    bulk_work(&(struct bulk_host){.run = run, .ctx = v, .perform = perform_bulk});
+    bulk_inspect(&v->base);
+    return &v->system;
 }
 
 static uint64_t new_inode(struct system *system)
