@@ -481,7 +481,7 @@ static enum err check_truncation(struct replay *r, uint64_t ino)
     if (r->change->past || contents->appends || !ws_supplied(r->ws, key_inode(ino), &stored))
         return OK;
     enum err err = get_inode(r, ino, &inode);
-    if (err != OK || inode.size <= size || (inode.size - size) / BLOCK_SIZE < FS_TRIM_MAX)
+    if (err != OK || inode.size <= size || (inode.size - size) / (uint64_t)BLOCK_SIZE < FS_TRIM_MAX)
         return err;
     err = shorten(r, ino);
     ws_rollback(r->ws, mark);
