@@ -106,6 +106,14 @@ class Homes(site.Case):
         for machine in node, other:
             self.assertIn('inodes-low', [one['code'] for one in machine.json('doctor', code=None)['findings']])
 
+    def test_doctor_names_a_data_disk_without_inodes(self):
+        node, disk = self.machine('n1').init(), self.disk('data', '4g,nr_inodes=1000')
+        node.run('disk', 'add', disk)
+        with contextlib.suppress(OSError):
+            for number in itertools.count():
+                os.mkdir(f'{disk}/other-{number}')
+        self.wait_for('doctor names the disk', lambda: f'{disk} has almost no free inodes' in ' '.join(node.run('doctor', code=None).stdout.split()))
+
     @unittest.skipUnless(shutil.which('mkfs.btrfs'), 'needs mkfs.btrfs')
     def test_a_full_btrfs_with_a_snapshot(self):
         """After a snapshot Btrfs needs new space even for the blocks that the store has reserved."""

@@ -42,6 +42,7 @@ struct disk_seen {
     uint32_t instead; /* another disk is mounted at its path; 0: none */
     uint32_t node;    /* that the label names; 0: not known */
     struct env_space space;
+    bool lacks_inodes;
     uint64_t device;
     struct disk_generation generation;
     bool read_only;

@@ -697,6 +697,7 @@ void disks_report(struct cell *cell, struct arena *arena, struct status_report *
         row = ADD_ROW(arena, status->disks);
         *row = row_of(disk->path, data_disk_state(&disk->data, is_stalled(disk)),
                       disk->data.seen.space);
+        row->lacks_inodes = disk->data.seen.lacks_inodes;
         row->number = count_of(disk->data.number);
         row->generation = count_of(disk->data.seen.generation.of_disk);
     }

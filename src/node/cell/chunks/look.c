@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "io/os/inodes.h"
 #include "node/cell/chunks/contents.h"
 #include "node/cell/chunks/label.h"
 
@@ -65,6 +66,7 @@ void disk_look(struct disk_look *look)
     *seen = (struct disk_seen){.present = true,
                                .node = disk_label_node(files, look->cell),
                                .space = space,
+                               .lacks_inodes = inodes_are_scarce(files->disk),
                                .device = st.st_dev,
                                .generation = disk_generation_read(look->home, files)};
     if (seen->node && seen->node != look->node) /* DK5 */
