@@ -12,9 +12,9 @@
 
 /* Of every scheme whose primary reads under a lease. */
 #define EXPLAIN_STOPPED_CLOCKS                                                                     \
-    "A paused virtual machine's clocks can stand still. When it resumes, a primary or client in "  \
-    "it can serve stale reads until its lease has run out by its own clock. Stop the node before " \
-    "you pause its machine."
+    "A paused virtual machine's clocks can stand still. When it resumes, programs in it can read " \
+    "stale data until the lease has run out by that clock. A primary in it notices the pause "     \
+    "from the clocks of clients on other machines. Stop the node and unmount before a pause."
 
 struct speaker {
     void (*say)(void *ctx, enum explain_topic topic, const char *sentence);

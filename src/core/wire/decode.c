@@ -112,6 +112,7 @@ static bool unpack_common(const Pactfs__Wire__Message *head, struct wire_head *o
     out->pull = head->pull;
     out->lost_offset = head->lost_offset;
     out->kept_from = head->kept_from;
+    out->sent_ms = head->sent_ms;
     out->sample = head->sample;
     out->offers = head->offers;
     out->pulls_far = head->pulls_far;

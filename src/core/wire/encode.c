@@ -9,7 +9,7 @@
 #include "core/base/packed.h"
 #include "core/wire/private.h"
 
-#define HEAD_FIELDS_MAX 64u
+#define HEAD_FIELDS_MAX 72u
 
 /* The parts of a head that are there once at most; on the stack while it is packed. */
 struct packing {
@@ -109,6 +109,7 @@ static void pack_common(const struct wire_head *message, struct packing *p)
     head->pull = message->pull;
     head->lost_offset = message->lost_offset;
     head->kept_from = message->kept_from;
+    head->sent_ms = message->sent_ms;
     head->sample = message->sample;
     head->offers = message->offers;
     head->pulls_far = message->pulls_far;

@@ -52,7 +52,8 @@ LAYOUT(renewed, CLIENT, AS(terms.view, view), AS(terms.space.total, space.total)
 LAYOUT(request, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(request.op, op),
        AS(request.seen, last), AS(request.caches, caches), AS(request.durable, durable),
        AS(request.epoch, lease.epoch), AS(request.behind, behind), AS(request.resume, resume),
-       AS(request.written, written), AS(request.position, position), SAME(scopes));
+       AS(request.written, written), AS(request.position, position), AS(request.sent_ms, sent_ms),
+       SAME(scopes));
 LAYOUT(reply, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(reply.result, result),
        AS(reply.stamp, stamp), AS(reply.seen, last), AS(reply.before, before),
        AS(reply.parted, parted), AS(reply.followers, behind.followers), AS(reply.lease, lease),

@@ -253,6 +253,7 @@ struct message_request {
     struct message_resume resume;
     struct message_written written;
     struct message_seen position;
+    uint64_t sent_ms; /* the client's clock, for replica/clients/client_clock.h; or 0 */
 };
 
 struct message_reply {

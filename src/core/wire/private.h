@@ -67,7 +67,7 @@ struct wire_head {
     struct bytes references, near_trees;
     uint64_t near_trees_hash;
     struct message_seen position;
-    uint64_t pause_ns, pull, lost_offset, kept_from;
+    uint64_t pause_ns, pull, lost_offset, kept_from, sent_ms;
     bool sample, offers, pulls_far;
 };
 

@@ -102,6 +102,7 @@ static const struct wire_head whole = {
     .offers = true,
     .pulls_far = true,
     .kept_from = UINT64_MAX - 3,
+    .sent_ms = 86400000,
     .pages = 0x80000001,
     .has_versions = true,
     .omitted = {{(const uint8_t *)"map", 3}, 4096, UINT64_MAX - 1},
@@ -393,11 +394,12 @@ static bool same_head(const struct wire_head *a, const struct wire_head *b)
            a->watched == b->watched && a->overflow == b->overflow && a->contents == b->contents &&
            a->pause_ns == b->pause_ns && a->pull == b->pull && a->sample == b->sample &&
            a->offers == b->offers && a->pulls_far == b->pulls_far && a->pages == b->pages &&
-           a->kept_from == b->kept_from && a->has_versions == b->has_versions &&
-           same_bytes(a->omitted.map, b->omitted.map) && a->omitted.bytes == b->omitted.bytes &&
-           a->omitted.hash == b->omitted.hash && same_stamp(a->last, b->last) &&
-           object_key_equal(&a->from, &b->from) && object_key_equal(&a->to, &b->to) &&
-           a->caches == b->caches && same_lease(&a->lease, &b->lease) &&
+           a->kept_from == b->kept_from && a->sent_ms == b->sent_ms &&
+           a->has_versions == b->has_versions && same_bytes(a->omitted.map, b->omitted.map) &&
+           a->omitted.bytes == b->omitted.bytes && a->omitted.hash == b->omitted.hash &&
+           same_stamp(a->last, b->last) && object_key_equal(&a->from, &b->from) &&
+           object_key_equal(&a->to, &b->to) && a->caches == b->caches &&
+           same_lease(&a->lease, &b->lease) &&
            ((a->kind != MESSAGE_REQUEST && a->kind != MESSAGE_WATCH) || same_op(&a->op, &b->op)) &&
            same_behind(&a->behind, &b->behind) && same_visit(&a->visit, &b->visit) &&
            (a->kind != MESSAGE_REPLY || same_result(&a->result, &b->result)) &&

@@ -567,6 +567,8 @@ void client_leases_promise(struct clients *c, struct session *session, struct me
         (!c->group->yields || MUTANT(hand_over_within_promises)))
         left = MUTANT(promise_outlasts_lease) ? 2 * c->timing.failover
                                               : c->group->ops->serves_for(c->group);
+    const uint64_t lag = client_clock_lag(c, &session->clock);
+    left = left > lag ? left - lag : 0; /* CK1 of client_clock.h */
     if (left > most && !MUTANT(promise_outlasts_lease))
         left = most; /* so that nobody waits for more than F/2 */
     if (is_late(c, session) && !MUTANT(promise_while_recalled))

@@ -5,6 +5,7 @@ core_sources += files(
   'batch.c',
   'block_map.c',
   'call.c',
+  'client_clock.c',
   'client_leases.c',
   'clients.c',
   'closed_list.c',

@@ -9,6 +9,7 @@
 #include <bsd/sys/tree.h>
 
 #include "core/replica/clients/call.h"
+#include "core/replica/clients/client_clock.h"
 #include "core/replica/clients/client_leases.h"
 #include "core/replica/clients/footprint.h"
 #include "core/replica/clients/grace_period.h"
@@ -69,6 +70,7 @@ struct session {
     uint64_t moves;       /* stateless.c: as it has counted them */
     uint32_t asker;       /* relay.c: `from` passes on what is said to it */
     struct stamp mark;    /* of the record that says so */
+    struct client_clock clock;
     struct write_back write_back;
     struct absence absence;
     struct footprint footprint;

@@ -173,10 +173,13 @@ static bool hears(struct clients *c, uint32_t from, const struct message *m)
 static void renew(struct clients *c, uint32_t from, const struct message *m)
 {
     struct session *session = session_find(c, m->session);
-    if (session && leads(c)) /* it is there, whatever we can do for it */
+    if (session && leads(c)) { /* it is there, whatever we can do for it */
         session_heard(c, session, from, m);
+        client_clock_heard(c, &session->clock, m);
+    }
     /* A primary that does not know yet that it was deposed lacks the sessions of later views. */
-    if (!serves(c) || (!session && m->number > c->group->view.number)) {
+    if (!serves(c) ||
+        (session ? !client_clock_admits(c, &session->clock) : m->number > c->group->view.number)) {
         clients_moved(c, from, m);
         return;
     }
@@ -211,7 +214,9 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
     }
     session_heard(c, session, from, m);
     session->pause_ns = 0;
-    if (!suspension_hears(c, session, &m->request.resume)) {
+    client_clock_heard(c, &session->clock, m);
+    if (!client_clock_admits(c, &session->clock) ||
+        !suspension_hears(c, session, &m->request.resume)) {
         clients_moved(c, from, m); /* so it renews its session */
         return;
     }
