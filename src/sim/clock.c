@@ -8,7 +8,8 @@
  *
  * Law
  *   K1  node time = shown + (world time - since) * rate / 1,000,000, rounded down. It never goes
- *       back: a change of the rate begins with what the clock shows then.
+ *       back: a change of the rate begins with what the clock shows then. While the clock stands,
+ *       node time = shown.
  *   K2  clock_when(due) is the first world time at which the clock shows `due` or more.
  */
 #include "core/base/assert.h"
@@ -23,7 +24,7 @@ void clock_start(struct clock *clock, uint64_t now)
 
 uint64_t clock_read(const struct clock *clock, uint64_t now)
 {
-    uint64_t passed = now - clock->since;
+    uint64_t passed = clock->stands ? 0 : now - clock->since;
     if (clock->rate == MILLION)
         return clock->shown + passed;
     return clock->shown + passed / MILLION * clock->rate + passed % MILLION * clock->rate / MILLION;
@@ -39,6 +40,13 @@ uint64_t clock_when(const struct clock *clock, uint64_t due)
     uint64_t at = missing / clock->rate * MILLION +
                   (missing % clock->rate * MILLION + clock->rate - 1) / clock->rate;
     return at > UINT64_MAX - clock->since ? UINT64_MAX : at + clock->since;
+}
+
+void clock_stand(struct clock *clock, uint64_t now, bool stands)
+{
+    clock->shown = clock_read(clock, now);
+    clock->since = now;
+    clock->stands = stands;
 }
 
 void clock_set_rate(struct clock *clock, uint64_t now, int32_t gain)

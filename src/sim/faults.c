@@ -57,14 +57,42 @@ bool sim_crashed(const struct env *env)
     return node_of(env)->dead;
 }
 
-void sim_pause(struct env *env)
+void sim_halt(struct env *env, enum sim_halt how)
 {
     struct node *node = node_of(env);
     if (node->dead || node->paused)
         return;
     trace_mix(node->sim, FAULT_PAUSE);
     node->paused = true;
+    node->halt = how;
+    node->halted_at = clock_read(&node->clock, node->sim->now);
+    if (how == HALT_GUEST)
+        clock_stand(&node->clock, node->sim->now, true);
     queue_take_all(node->sim, of_node, node, &node->waiting);
+}
+
+void sim_pause(struct env *env)
+{
+    sim_halt(env, HALT_PROCESS);
+}
+
+static uint64_t plus(uint64_t a, uint64_t b)
+{
+    return a > UINT64_MAX - b ? UINT64_MAX : a + b;
+}
+
+/* Each timer has as long to go as when the machine halted. */
+static void continue_timers(struct node *node)
+{
+    const uint64_t now = node->sim->now;
+    clock_stand(&node->clock, now, false);
+    const uint64_t slept = clock_read(&node->clock, now) - node->halted_at;
+    for (struct event *event = node->waiting.first; event; event = event->next) {
+        if (event->kind != EVENT_TIMER || event->due <= node->halted_at)
+            continue;
+        event->due = plus(event->due, slept);
+        event->at = clock_when(&node->clock, event->due);
+    }
 }
 
 /* What is overdue has kept its time and its serial, so it comes first, in order. */
@@ -75,6 +103,8 @@ void sim_resume(struct env *env)
         return;
     trace_mix(node->sim, FAULT_RESUME);
     node->paused = false;
+    if (node->halt != HALT_PROCESS)
+        continue_timers(node);
     for (struct event *event; (event = events_pop(&node->waiting));)
         queue_insert(node->sim, event);
 }
@@ -123,11 +153,6 @@ void sim_clock_drift(struct env *env, int32_t ns_per_ms)
     trace_mix(node->sim, FAULT_DRIFT ^ (uint64_t)(uint32_t)ns_per_ms << 8);
     clock_set_rate(&node->clock, node->sim->now, ns_per_ms);
     retime(node, retime_timer, node->sim->now);
-}
-
-static uint64_t plus(uint64_t a, uint64_t b)
-{
-    return a > UINT64_MAX - b ? UINT64_MAX : a + b;
 }
 
 /* Only what the disk has not ended yet can be held up. */

@@ -86,10 +86,15 @@ void sim_log_to(struct env *env, void (*line)(void *ctx, const char *line), void
 void sim_crash(struct env *env);
 void sim_stop(struct env *env);
 bool sim_crashed(const struct env *env); /* crashed or stopped */
-/* The process does nothing until it is resumed (a stopped process, a virtual machine that stands
- * still); its clocks go on. What was due meanwhile happens then, in the order in which it was due:
- * S6. A crash or a stop ends the pause. */
-void sim_pause(struct env *env);
+enum sim_halt {
+    HALT_PROCESS, /* as by SIGSTOP: its clocks and its timers go on */
+    HALT_SUSPEND, /* to RAM: its clocks go on, but its timers stand still */
+    HALT_GUEST,   /* a paused virtual machine: its clocks and its timers stand still */
+};
+/* The process does nothing until it is resumed. What was due meanwhile happens then, in the order
+ * in which it was due: S6. A crash or a stop ends the pause. */
+void sim_halt(struct env *env, enum sim_halt how);
+void sim_pause(struct env *env); /* HALT_PROCESS */
 void sim_resume(struct env *env);
 bool sim_paused(const struct env *env);
 /* The process's jobs and its disk take `factor` times as long from now on (1: as ever). */

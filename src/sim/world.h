@@ -14,12 +14,14 @@
 
 struct clock {
     uint64_t since, shown, rate;
+    bool stands;
 };
 
 void clock_start(struct clock *clock, uint64_t now); /* a true one */
 uint64_t clock_read(const struct clock *clock, uint64_t now);
 uint64_t clock_when(const struct clock *clock, uint64_t due);
 void clock_set_rate(struct clock *clock, uint64_t now, int32_t gain);
+void clock_stand(struct clock *clock, uint64_t now, bool stands);
 
 /* --- events: queue.c --- */
 
@@ -111,10 +113,12 @@ struct node {
     uint64_t stalled_until;         /* the disk ends nothing before */
     uint64_t event_ns, free_at;     /* of its processor: for each event; it is busy until then */
     unsigned again_per_mille;
-    unsigned slow;         /* everything takes so many times as long */
-    bool dead;             /* crashed or stopped */
-    bool dying;            /* the power fails during this operation */
-    bool paused;           /* its events are in `waiting` */
+    unsigned slow;      /* everything takes so many times as long */
+    bool dead;          /* crashed or stopped */
+    bool dying;         /* the power fails during this operation */
+    bool paused;        /* its events are in `waiting` */
+    enum sim_halt halt; /* of a paused node: how, and when by its clock */
+    uint64_t halted_at;
     struct events waiting; /* of a paused node: in any order, each with the time when it was due */
     struct net_port *port; /* its place in the network, or NULL */
     struct env_file *files;

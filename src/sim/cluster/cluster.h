@@ -86,6 +86,7 @@ struct cluster_agent {
     struct sim_mount *mount; /* or NULL: see agents_mount */
     struct sim_journal journal;
     struct cluster_absence absence;
+    uint64_t stale_until_ns;        /* its clock has stood still, so its cache may be old */
     struct cluster_client *waiting; /* for room */
     bool room_asked;
     uint32_t forks;  /* that it has found: core/client/session/position.h */

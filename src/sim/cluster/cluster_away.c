@@ -4,6 +4,7 @@
  * stopped, or with a clock that is wrong. Others must not see what such a one still believes, nor
  * wait for it for long.
  */
+#include "core/contract/sessions.h"
 #include "sim/cluster/cluster.h"
 
 #define DRIFT 100000 /* nanoseconds a millisecond, either way */
@@ -14,7 +15,8 @@ enum trouble {
     TROUBLE_PAUSED,
     TROUBLE_CLOCK,
     TROUBLE_DETOUR,
-    TROUBLE_SUSPENDED
+    TROUBLE_SUSPENDED,
+    TROUBLE_VM_PAUSED
 };
 
 static void partly_cut(const struct cluster *cluster, const struct cluster_agent *agent, bool cut)
@@ -23,18 +25,23 @@ static void partly_cut(const struct cluster *cluster, const struct cluster_agent
         sim_net_cut(cluster_run(cluster)->sim, cluster->nodes[i].number, agent->number, cut);
 }
 
-static void suspend(struct cluster *cluster, struct cluster_agent *agent, bool begins)
+/* Its network stops with the machine. */
+static void halt(struct cluster *cluster, struct cluster_agent *agent, enum sim_halt how,
+                 bool begins)
 {
     struct sim *sim = cluster_run(cluster)->sim;
     const uint64_t now = agent->env->ops->mono_ns(agent->env);
     sim_net_partition(sim, UINT64_C(1) << agent->number, begins);
+    if (how == HALT_GUEST)
+        agent->stale_until_ns =
+            begins ? UINT64_MAX : sim_now(sim) + contract_session_timing(&cluster->contract).lease;
     if (begins) {
         cluster->away.since_ns = now;
-        sim_pause(agent->env);
+        sim_halt(agent->env, how);
         return;
     }
     sim_resume(agent->env);
-    if (agent->mount)
+    if (agent->mount && how == HALT_SUSPEND)
         sim_mount_wake(agent->mount, now - cluster->away.since_ns);
 }
 
@@ -59,7 +66,10 @@ static void trouble(struct cluster *cluster, struct cluster_agent *agent, bool b
             sim_resume(agent->env);
         break;
     case TROUBLE_SUSPENDED:
-        suspend(cluster, agent, begins);
+        halt(cluster, agent, HALT_SUSPEND, begins);
+        break;
+    case TROUBLE_VM_PAUSED:
+        halt(cluster, agent, HALT_GUEST, begins);
         break;
     default:
         sim_clock_drift(agent->env, !begins                              ? 0
@@ -86,9 +96,11 @@ static void due(struct env_timer *timer)
     const struct cluster_node *primary = cluster_primary(cluster);
     bool detour = scenario_option_number(run->scenario, "detour", 0);
     bool suspends = scenario_option_number(run->scenario, "suspend", 0);
-    cluster->away.kind = detour     ? TROUBLE_DETOUR
-                         : suspends ? TROUBLE_SUSPENDED
-                                    : run_below(run, TROUBLE_DETOUR);
+    bool in_guests = scenario_option_number(run->scenario, "vm-pause", 0);
+    cluster->away.kind = detour      ? TROUBLE_DETOUR
+                         : suspends  ? TROUBLE_SUSPENDED
+                         : in_guests ? TROUBLE_VM_PAUSED
+                                     : run_below(run, TROUBLE_DETOUR);
     cluster->away.node = primary ? primary->number : cluster->place.first;
     cluster->away.agent = &cluster->agents[run_below(run, cluster->agent_count)];
     run_say(run, "fault", "agent %u is in trouble", cluster->away.agent->number);

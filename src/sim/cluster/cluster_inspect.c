@@ -214,6 +214,8 @@ static bool is_stored(void *ctx, const struct ws_found *object)
 
 void agent_check_cache(struct cluster_agent *agent, struct store *store)
 {
+    if (sim_now(cluster_run(agent->cluster)->sim) < agent->stale_until_ns)
+        return;
     remote_each_cached(agent->stack.remote, is_stored, &(struct cached){agent, store});
 }
 

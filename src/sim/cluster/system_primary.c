@@ -27,6 +27,7 @@
  *          hoards          0: no agent hoards, although the contract lets it; 1 by default
  *          detour          1: its trouble is that it reaches every replica but the primary
  *          suspend         1: its trouble is that its machine is suspended
+ *          vm-pause        1: its trouble is that its virtual machine is paused, with all clocks
  *          repair-kib      sent a second to a replica that is repaired; 0: no bound
  *          lockers         so many machines with programs that lock parts of a file, and that are
  *                          killed, stopped and cut off; see cluster_locks.c
@@ -214,6 +215,7 @@ static const char *const option_keys[] = {
     "bulk-depth",
     "bulk-blocks",
     "bulk-reads",
+    "vm-pause",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -805,7 +807,7 @@ const struct system_ops system_primary = {
               BIT(RESTART) | BIT(SLOW_CPU) | BIT(LOW_BANDWIDTH) | BIT(CLOCK_YEAR) |
               BIT(CLIENT_OUTAGE) | BIT(CLIENT_KILL) | BIT(CLIENT_DEATH) | BIT(CLIENT_CLOCK) |
               BIT(RESTORE) | BIT(CLONE) | BIT(REGISTRY_RESTORE) | BIT(SHUTDOWN) | BIT(DISCONNECT) |
-              BIT(REGISTRY_DELAY),
+              BIT(REGISTRY_DELAY) | BIT(SUSPEND) | BIT(VM_PAUSE),
     .locks = true,
     .net_first = CLUSTER_FIRST,
     .fault = fault,

@@ -83,6 +83,12 @@ static void node_fault_begin(struct running *r, const struct run_active *fault, 
     case FAULT_PAUSE:
         sim_pause(env);
         break;
+    case FAULT_SUSPEND:
+        sim_halt(env, HALT_SUSPEND);
+        break;
+    case FAULT_VM_PAUSE:
+        sim_halt(env, HALT_GUEST);
+        break;
     case FAULT_SLOW:
         sim_slow(env, SLOW_LEAST + strength % (SLOW_MOST - SLOW_LEAST + 1));
         break;
@@ -115,6 +121,8 @@ static void node_fault_end(struct running *r, const struct run_active *fault)
     struct env *env = needs_process(fault->kind) ? env_of(r, fault->node) : NULL;
     switch (fault->kind) {
     case FAULT_PAUSE:
+    case FAULT_SUSPEND:
+    case FAULT_VM_PAUSE:
         if (env)
             sim_resume(env);
         break;

@@ -84,7 +84,10 @@
     X(REGISTRY_RESTORE, "registry-restore", true, "a stale node starts first, with its registry") \
     X(SHUTDOWN, "shutdown", true, "all nodes stop in order; all but one start again")             \
     X(DISCONNECT, "disconnect", false, "a node's connections break, and both ends hear of it")    \
-    X(REGISTRY_DELAY, "registry-delay", true, "a node's changes reach the registry only afterwards")
+    X(REGISTRY_DELAY, "registry-delay", true,                                                     \
+      "a node's changes reach the registry only afterwards")                                      \
+    X(SUSPEND, "suspend", true, "a node's machine sleeps: its timers stop, its clocks go on")     \
+    X(VM_PAUSE, "vm-pause", true, "a node's virtual machine is paused, and all its clocks stop")
 
 enum fault_kind {
 #define X(code, word, lasts, text) FAULT_##code,
