@@ -71,6 +71,9 @@ leaves the control group of its caller.
 	Raise inotify events for other machines' changes, as *pactfs mount --notify* does. It is refused with *ro* and *at=*, and for
 	volumes without a change feed.
 
+*ino32*
+	Show inode numbers and directory offsets that fit 32-bit programs without large-file support. A remount neither adds nor removes it.
+
 *nolock*
 	With *ro*: locks hold on this machine only. With _page-cache = on_, the kernel then opens, reads and closes cached
 	files without a request to the mount; before Linux 6.6 it still looks up their names.

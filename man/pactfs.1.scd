@@ -1295,6 +1295,8 @@ See _docs/uses/kubernetes.md_.
 		the mount point of a local volume (default: ./mnt)
 	*--allow-other*
 		open the mount to other users, as root's mounts are
+	*--ino32*
+		for 32-bit programs without large-file support
 	*--nosuid*
 		as in mount(8); so are *--nodev* and *--noexec*
 	*--cache* _SIZE_
@@ -1341,6 +1343,8 @@ See _docs/uses/kubernetes.md_.
 		mount a local volume where it was last mounted
 	*--allow-other*
 		open the mount to other users, as root's mounts are
+	*--ino32*
+		for 32-bit programs without large-file support
 	*--nosuid*
 		as in mount(8); so are *--nodev* and *--noexec*
 	*--cache* _SIZE_
@@ -1379,9 +1383,9 @@ See _docs/uses/kubernetes.md_.
 		only check that the service on *--endpoint* answers
 
 *pactfs mount* [_VOLUME_] [_DIR_]
-	Mount a volume at a directory. VOLUME is NAME, or CELL/NAME for any cell that this machine has joined. Any number of machines can mount a volume. TIME is like '2026-12-21 09:30', 2026-12-21T09:30:00Z or '10m ago'.
+	Mount a volume at a directory. VOLUME is NAME, or CELL/NAME for any cell that this machine has joined. TIME is like '2026-12-21 09:30', 2026-12-21T09:30:00Z or '10m ago'.
 
-	A volume or directory that is named like a verb of the noun mount needs the long form, as in pactfs mount create list DIR. After CELL/NAME, DIR defaults to ./NAME. The mount survives the failure of replicas. pactfs mount DIR HOME mounts a running local volume, which has one mount; mount *--bind* shows it elsewhere. *--at* with a time needs a contract that keeps versions. The size of *--cache* is remembered; 0 mounts without the cache. For *--syncfs*, see mount.pactfs(8). With *--all*, a volume with mount = auto is mounted on first access, *--home* can be repeated, and pactfs umount DIR unmounts all; see docs/advanced/naming.md. A guest's mounts are always nosuid and nodev.
+	Any number of machines can mount a volume. A volume or directory that is named like a verb of the noun mount needs the long form, as in pactfs mount create list DIR. After CELL/NAME, DIR defaults to ./NAME. The mount survives the failure of replicas. pactfs mount DIR HOME mounts a running local volume, which has one mount; mount *--bind* shows it elsewhere. *--at* with a time needs a contract that keeps versions. The size of *--cache* is remembered; 0 mounts without the cache. For *--syncfs*, see mount.pactfs(8). With *--all*, a volume with mount = auto is mounted on first access, *--home* can be repeated, and pactfs umount DIR unmounts all; see docs/advanced/naming.md. A guest's mounts are always nosuid and nodev.
 
 	*--at* _SNAPSHOT_|_TIME_
 		mount an earlier state, read-only
@@ -1405,6 +1409,8 @@ See _docs/uses/kubernetes.md_.
 		all with mount = auto or boot, at DIR/CELL/NAME (default: /pactfs)
 	*--allow-other*
 		open the mount to other users, as root's mounts are
+	*--ino32*
+		for 32-bit programs without large-file support
 	*--nosuid*
 		as in mount(8); so are *--nodev* and *--noexec*
 

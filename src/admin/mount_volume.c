@@ -24,7 +24,8 @@
 static const struct {
     const char *option, *flag;
 } mount_flags[] = {{"--read-only", "ro"},  {"--nosuid", "nosuid"}, {"--nodev", "nodev"},
-                   {"--noexec", "noexec"}, {"--syncfs", "syncfs"}, {"--notify", "notify"}};
+                   {"--noexec", "noexec"}, {"--syncfs", "syncfs"}, {"--notify", "notify"},
+                   {"--ino32", "ino32"}};
 #define FLAG_COUNT (sizeof mount_flags / sizeof *mount_flags)
 
 bool refuses_local_time(const char *text)
@@ -317,6 +318,11 @@ void mount_flags_given(const struct arguments *arguments, char flags[MOUNT_FLAGS
 bool mount_flags_read_only(const char *flags)
 {
     return has_flag(flags, "ro");
+}
+
+bool mount_flags_ino32(const char *flags)
+{
+    return has_flag(flags, "ino32");
 }
 
 bool mount_flags_notify(const char *flags)

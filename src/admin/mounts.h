@@ -87,10 +87,11 @@ int mount_volume(struct mount_start *start, const char *where, bool quiet);
 /* As volume_look_up, for the mount's volume. After a refusal *out has the name in the entry. */
 enum err mounts_look_up(const char *home, const struct mount_entry *entry, struct volume_id *out);
 /* The flags of mount(8) that options such as --nosuid ask for, with commas between. */
-#define MOUNT_FLAGS_MAX 40u
+#define MOUNT_FLAGS_MAX 48u
 void mount_flags_given(const struct arguments *arguments, char flags[MOUNT_FLAGS_MAX]);
 /* Is ro, or notify, among such flags? They may be NULL. */
 bool mount_flags_read_only(const char *flags);
+bool mount_flags_ino32(const char *flags);
 bool mount_flags_notify(const char *flags);
 /* command_mount.c: unmounts words[0], whatever home it was mounted from, as its process says.
  * False: no process is known. */

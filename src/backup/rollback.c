@@ -25,6 +25,7 @@
 #include "core/base/assert.h"
 #include "core/client/snapshots.h"
 #include "io/nofollow.h"
+#include "io/os/volume_inode.h"
 
 #define PATH_LENGTH_MAX ((size_t)4 * PATH_MAX) /* bounds the recursion */
 
@@ -203,9 +204,9 @@ static void note_ids_above(struct rollback *r, struct entry_at source, struct en
 {
     struct held_inode above;
     struct stat then, now;
-    if (fstatat(source.dir, source.name, &then, AT_SYMLINK_NOFOLLOW) == 0 &&
+    if (volume_stat_at(source.dir, source.name, &then, AT_SYMLINK_NOFOLLOW) == 0 &&
         S_ISDIR(then.st_mode) &&
-        fstatat(destination.dir, destination.name, &now, AT_SYMLINK_NOFOLLOW) == 0 &&
+        volume_stat_at(destination.dir, destination.name, &now, AT_SYMLINK_NOFOLLOW) == 0 &&
         S_ISDIR(now.st_mode))
         return;
     if (open_source((struct entry_at){destination.dir, "."}, &above))
@@ -395,7 +396,7 @@ static bool create(struct rollback *r, const struct held_inode *then, struct ent
     if (regular) { /* by its descriptor: the name may belong to another file by now */
         snprintf(made.path, sizeof made.path, "/proc/self/fd/%d", fd);
         good = inode_hold(open(made.path, O_PATH | O_CLOEXEC), &made);
-        good = inode_copy_contents(r, then, fd) && good && fstat(made.fd, &made.st) == 0;
+        good = inode_copy_contents(r, then, fd) && good && volume_fstat(made.fd, &made.st) == 0;
     } else {
         good = open_destination(r, at, &made) && made.fd >= 0;
     }
@@ -498,7 +499,7 @@ static bool finish_directory(struct rollback *r, const struct held_inode *then,
                              struct held_inode *now)
 {
     r->new_directories += id_of(&now->st) != id_of(&then->st);
-    return fstat(now->fd, &now->st) == 0 && inode_copy_metadata(r, then, now);
+    return volume_fstat(now->fd, &now->st) == 0 && inode_copy_metadata(r, then, now);
 }
 
 static bool make_directory(struct rollback *r, struct entry_at at, struct held_inode *now)
@@ -516,7 +517,8 @@ static bool take_back(struct rollback *r, const struct held_inode *then, struct 
 {
     char held[24];
     struct stat st;
-    if (r->hold < 0 || fstatat(r->hold, held_name(&then->st, held), &st, AT_SYMLINK_NOFOLLOW) != 0)
+    if (r->hold < 0 ||
+        volume_stat_at(r->hold, held_name(&then->st, held), &st, AT_SYMLINK_NOFOLLOW) != 0)
         return true;
     bool in_place = now->fd >= 0 && id_of(&now->st) == id_of(&then->st);
     inode_release(now);

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "core/base/bytes.h"
+#include "io/os/volume_inode.h"
 
 #define BLOCK ((size_t)128 << 10) /* the unit in which contents are compared */
 
@@ -31,7 +32,7 @@ bool inode_hold(int fd, struct held_inode *out)
     if (fd < 0)
         return false;
     snprintf(out->path, sizeof out->path, "/proc/self/fd/%d", fd);
-    if (fstat(fd, &out->st) == 0)
+    if (volume_fstat(fd, &out->st) == 0)
         return true;
     inode_release(out);
     return false;
@@ -257,7 +258,7 @@ bool inode_copy_metadata(struct rollback *r, const struct held_inode *source,
         if (!S_ISDIR(then->st_mode))
             mode &= 01777; /* or others could run programs as the caller */
     }
-    if (!copy_attributes(r, source, inode) || fstat(inode->fd, &inode->st) != 0)
+    if (!copy_attributes(r, source, inode) || volume_fstat(inode->fd, &inode->st) != 0)
         return false;
     if (!S_ISLNK(now->st_mode) && (now->st_mode & 07777) != mode && chmod(inode->path, mode) != 0)
         return false;

@@ -15,6 +15,7 @@
 #include "core/base/saved.h"
 #include "core/rule/request.h"
 #include "io/json_name.h"
+#include "io/os/volume_inode.h"
 #include "io/whole_file.h"
 
 struct applying {
@@ -79,7 +80,7 @@ static int find_dir(struct applying *a, const struct arguments *arguments)
     a->ino = FS_ROOT_INO;
     if (!volume->by_path)
         return EXIT_DONE;
-    if (stat(a->dir, &st) != 0 || !S_ISDIR(st.st_mode))
+    if (volume_stat(a->dir, &st) != 0 || !S_ISDIR(st.st_mode))
         return complain("%s is not a directory; name the one with the files that the rule uses",
                         a->dir);
     a->ino = st.st_ino;

@@ -118,13 +118,14 @@ static struct space *space_new(const struct arguments *arguments)
 
 /* --- pactfs mount --all --- */
 
-#define NAMES_WORDS (2 * SPACE_CELLS_MAX + 8)
+#define NAMES_WORDS (2 * SPACE_CELLS_MAX + 9)
 
 /* The command line of the process that serves it, ended by NULL. */
 static void process_words(const struct arguments *arguments, const struct space *space,
                           const char *words[NAMES_WORDS])
 {
-    static const char *const passed_on[] = {"--allow-other", "--nosuid", "--nodev", "--noexec"};
+    static const char *const passed_on[] = {"--allow-other", "--nosuid", "--nodev", "--noexec",
+                                            "--ino32"};
     unsigned count = 0;
     words[count++] = "names";
     for (uint32_t i = 0; i < space->cell_count && option_given(arguments, "--home"); i++) {

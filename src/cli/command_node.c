@@ -17,9 +17,12 @@
 #include "cli/cell_status.h"
 #include "cli/cli.h"
 #include "cli/down_check.h"
+#include "cli/txn/attributes.h"
 #include "cli/unmount_preview.h"
+#include "core/jobs/fields.h"
 #include "io/fuse/mount.h"
 #include "io/fuse/mounted.h"
+#include "io/fuse/volume_attribute.h"
 #include "io/json.h"
 #include "node/local/node.h"
 
@@ -129,8 +132,19 @@ json_t *ask_mount(const struct arguments *arguments, struct client *client, cons
     return client_send(client, question) ? client_read(client, ANSWER_MS) : NULL;
 }
 
+static bool has_ino32(const char *mount)
+{
+    struct fields state = {0};
+    txn_attribute_read(mount, STATE_ATTRIBUTE, &state);
+    const bool has = fields_number(&state, "narrow") != 0;
+    fields_free(&state);
+    return has;
+}
+
 bool lacks_mount_flags(const struct arguments *arguments, const char *mount)
 {
+    if (option_given(arguments, "--ino32") && !has_ino32(mount))
+        return true;
     struct statvfs st;
     unsigned long wanted = (option_given(arguments, "--nosuid") ? ST_NOSUID : 0) |
                            (option_given(arguments, "--nodev") ? ST_NODEV : 0) |

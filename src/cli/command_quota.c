@@ -21,6 +21,7 @@
 #include "core/contract/size.h"
 #include "core/fs/quota.h"
 #include "core/metrics/shown.h"
+#include "io/os/volume_inode.h"
 
 #define VALUE_MAX 65536u
 #define NAME_MOST 64u
@@ -167,7 +168,9 @@ static void note_siblings(struct listing *l, struct inode_path *above)
     for (const struct dirent *one; names && (one = readdir(names));)
         if (one->d_type == DT_DIR && strcmp(one->d_name, ".") != 0 &&
             strcmp(one->d_name, "..") != 0)
-            inode_paths_note(&l->paths, one->d_ino, above->path, one->d_name);
+            inode_paths_note(
+                &l->paths, volume_inode(dirfd(names), one->d_name, AT_SYMLINK_NOFOLLOW, one->d_ino),
+                above->path, one->d_name);
     if (names)
         closedir(names);
 }

@@ -34,6 +34,7 @@
 #include "io/fuse/volume_attribute.h"
 #include "io/nofollow.h"
 #include "io/os/process.h"
+#include "io/os/volume_inode.h"
 
 #define PLACE_MAX   (HOME_PATH_MAX + 300)
 #define VIEW_WAIT_S 60u /* programs on the mount would wait for a view change, too */
@@ -477,8 +478,8 @@ static uint64_t nearest_directory(const char *path, bool *itself)
     char above[HOME_PATH_MAX];
     struct stat st;
     snprintf(above, sizeof above, "%.*s", (int)(strrchr(path, '/') - path), path);
-    *itself = lstat(path, &st) == 0 && S_ISDIR(st.st_mode);
-    return *itself || stat(above, &st) == 0 ? st.st_ino : 0;
+    *itself = volume_lstat(path, &st) == 0 && S_ISDIR(st.st_mode);
+    return *itself || volume_stat(above, &st) == 0 ? st.st_ino : 0;
 }
 
 /* A directory that is there now, or the one above, may have been elsewhere then. */
@@ -516,7 +517,7 @@ static void prefer_sharing(struct restoring *r, const struct mount_start *start)
         return;
     int top = snprintf(from, sizeof from, "%s/" SNAPSHOTS_NAME "/%s", r->mount, start->snapshot);
     const char *below = r->from + strlen(r->then);
-    if ((size_t)top + strlen(below) >= sizeof from || lstat(from, &st) != 0 ||
+    if ((size_t)top + strlen(below) >= sizeof from || volume_lstat(from, &st) != 0 ||
         !(st.st_ino >> SNAPSHOTS_SHIFT))
         return;
     memcpy(from + top, below, strlen(below) + 1);
@@ -538,7 +539,8 @@ static int find_present_path(const struct volume_ref *volume, char inside[HOME_P
     struct dir_paths paths = {.errand = volume_errand(volume)};
     if (!paths.errand)
         return EXIT_FAILED;
-    const char *now = stat(volume->origin.point, &st) == 0 ? dir_path(&paths, st.st_ino) : NULL;
+    const char *now =
+        volume_stat(volume->origin.point, &st) == 0 ? dir_path(&paths, st.st_ino) : NULL;
     const bool found = now && snprintf(inside, HOME_PATH_MAX, "%s%s", now,
                                        volume->inside + strlen(root)) < (int)HOME_PATH_MAX;
     inode_paths_free(&paths.known);
@@ -634,7 +636,7 @@ static bool has_snapshots(const char *path, char dir[HOME_PATH_MAX])
     for (char *slash; (slash = strrchr(dir, '/')) && slash != dir;) {
         *slash = 0;
         snprintf(list, sizeof list, "%s/" SNAPSHOTS_NAME, dir);
-        if (stat(dir, &top) == 0 && top.st_ino == FS_ROOT_INO && stat(list, &st) == 0 &&
+        if (stat(dir, &top) == 0 && top.st_ino == FS_ROOT_INO && volume_stat(list, &st) == 0 &&
             st.st_ino >> SNAPSHOTS_SHIFT == SNAPSHOTS_SLOTS)
             return true;
     }

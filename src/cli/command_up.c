@@ -153,7 +153,7 @@ static json_t *start_node(const struct up *up)
 {
     const char *words[16] = {"--mount", up->mount};
     static const char *const passed_on[] = {"--allow-other", "--rebuild-index", "--nosuid",
-                                            "--nodev", "--noexec"};
+                                            "--nodev",       "--noexec",        "--ino32"};
     const char *cache = option_value(up->arguments, "--cache");
     unsigned count = 2;
     for (size_t i = 0; i < sizeof passed_on / sizeof *passed_on; i++)

@@ -24,6 +24,7 @@
 #include "core/fs/closed.h"
 #include "core/wire/listings.h"
 #include "io/json_name.h"
+#include "io/os/volume_inode.h"
 #include "node/mount/time_text.h"
 
 #define LAST_SHOWN 50u /* unless all are asked for */
@@ -118,11 +119,11 @@ static int find_file(struct past_file *file)
     char above[HOME_PATH_MAX];
     file->name = strrchr(file->path, '/') + 1;
     snprintf(above, sizeof above, "%.*s", (int)(file->name - file->path), file->path);
-    if (stat(above, &st) != 0)
+    if (volume_stat(above, &st) != 0)
         return complain("cannot access %s: %s", above, strerror(errno));
     settle(above);
     file->dir = st.st_ino;
-    if (lstat(file->path, &st) == 0) {
+    if (volume_lstat(file->path, &st) == 0) {
         file->ino = st.st_ino;
         return S_ISREG(st.st_mode)
                    ? EXIT_DONE

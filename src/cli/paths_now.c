@@ -24,6 +24,7 @@
 #include "core/base/assert.h"
 #include "core/base/grow.h"
 #include "io/json.h"
+#include "io/os/volume_inode.h"
 #include "node/home.h"
 #include "node/mount/time_text.h"
 
@@ -48,7 +49,7 @@ static bool has_its_name(const struct search *s, const json_t *one)
     struct stat state;
     const char *path = json_get_string(one, "path");
     return path && snprintf(full, sizeof full, "%s/%s", s->dir, path) < (int)sizeof full &&
-           lstat(full, &state) == 0 &&
+           volume_lstat(full, &state) == 0 &&
            (S_ISREG(state.st_mode) || state.st_ino == (uint64_t)json_get_integer(one, "ino"));
 }
 
@@ -92,7 +93,7 @@ static void look_in(struct search *s, const char *above)
             continue;
         INVARIANT(asprintf(&path, "%s%s%s", above, above[0] ? "/" : "", one->d_name) >= 0);
         s->names++;
-        compare(s, one->d_ino, path);
+        compare(s, volume_inode(dirfd(names), one->d_name, AT_SYMLINK_NOFOLLOW, one->d_ino), path);
         if (one->d_type == DT_DIR)
             look_later(s, path);
         else

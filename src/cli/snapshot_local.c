@@ -18,6 +18,7 @@
 #include "core/client/snapshots.h"
 #include "io/fuse/mount.h"
 #include "io/json_name.h"
+#include "io/os/volume_inode.h"
 
 #define PLACE_MAX (HOME_PATH_MAX + FS_NAME_MAX + 16)
 
@@ -116,7 +117,7 @@ static bool shows_snapshots(const char *dir)
 {
     char path[PLACE_MAX];
     struct stat st;
-    return stat(place_of(dir, "", path), &st) == 0 &&
+    return volume_stat(place_of(dir, "", path), &st) == 0 &&
            st.st_ino >> SNAPSHOTS_SHIFT == SNAPSHOTS_SLOTS;
 }
 

@@ -11,6 +11,7 @@
 
 #include "admin/hint.h"
 #include "io/json.h"
+#include "io/os/volume_inode.h"
 
 #define NAMED  3u /* so many are named, the others counted */
 #define ASK_MS 60000
@@ -31,7 +32,7 @@ static uint64_t dir_of(const char *path)
     struct stat state;
     const char *slash = strrchr(path, '/');
     snprintf(dir, sizeof dir, "%.*s", slash ? (int)(slash - path) : 0, path);
-    return stat(dir, &state) == 0 ? state.st_ino : 0;
+    return volume_stat(dir, &state) == 0 ? state.st_ino : 0;
 }
 
 static json_t *find(const struct mount_entry *mount, const char *word)
@@ -43,7 +44,7 @@ static json_t *find(const struct mount_entry *mount, const char *word)
     if (!fits)
         fits = snprintf(below, sizeof below, "%s/%s", mount->dir, word) < (int)sizeof below &&
                resolve_path(below, path, &error) == OK;
-    if (!fits || stat(path, &state) != 0) {
+    if (!fits || volume_stat(path, &state) != 0) {
         complain("there is no %s in '%s'", shell_word(word), mount->volume);
         return NULL;
     }

@@ -348,8 +348,8 @@ static unsigned long flags_kept(const char *where)
     return guest ? MS_NOSUID | MS_NODEV : 0;
 }
 
-/* Why the remount would leave programs without the events that they expect; or NULL. */
-static const char *events_lost(const struct asked *asked)
+/* Why the remount would leave programs without an option that they rely on; or NULL. */
+static const char *option_lost(const struct asked *asked)
 {
     char dir[HOME_PATH_MAX], home[HOME_PATH_MAX], flags[ASKED_FLAGS_MAX];
     struct store_error error;
@@ -358,6 +358,8 @@ static const char *events_lost(const struct asked *asked)
         !mounts_find(home, dir, &entry))
         return NULL;
     asked_flags(asked, flags);
+    if (mount_flags_ino32(flags) && !mount_flags_ino32(entry.options.flags))
+        return "a remount cannot add ino32. Unmount it, then mount it again";
     if (!mount_flags_notify(flags))
         return NULL;
     if (asked_kernel_flags(asked) & MS_RDONLY)
@@ -368,7 +370,7 @@ static const char *events_lost(const struct asked *asked)
 static int remount(const struct asked *asked)
 {
     unsigned long flags = asked_kernel_flags(asked) | flags_kept(asked->dir);
-    const char *problem = events_lost(asked);
+    const char *problem = option_lost(asked);
     if (problem)
         return complain("%s: %s", asked->dir, problem);
     if (asked->fake || mount(NULL, asked->dir, NULL, MS_REMOUNT | flags, NULL) == 0)

@@ -28,7 +28,8 @@ static const struct flag {
              {"noatime", MS_NOATIME},
              {"nolock", 0},
              {"syncfs", 0},
-             {"notify", 0}};
+             {"notify", 0},
+             {"ino32", 0}};
 #define FLAGS (sizeof flags / sizeof *flags)
 
 /* And the words that take it back. */

@@ -11,6 +11,7 @@
 #include "admin/own_grants.h"
 #include "cli/dir_path.h"
 #include "io/json.h"
+#include "io/os/volume_inode.h"
 
 static bool is_refused(enum err err)
 {
@@ -25,7 +26,7 @@ static bool top_is_refused(struct errand *errand, const struct mount_entry *entr
         return false;
     struct fs_op *op = &errand_request(errand)->op;
     op->code = FS_GETATTR;
-    op->ino = top.stx_ino;
+    op->ino = volume_inode(AT_FDCWD, entry->dir, 0, top.stx_ino);
     return is_refused(errand_do(errand));
 }
 

@@ -12,9 +12,10 @@ const struct verb mount_commands[] = {
     {.name = "mount",
      .words = "[VOLUME] [DIR]",
      .summary = "mount a volume at a directory",
-     .text = "VOLUME is NAME, or CELL/NAME for any cell that this machine has joined. Any number "
-             "of machines can mount a volume. " TIME_TEXT,
-     .details = "A volume or directory that is named like a verb of the noun mount needs the long "
+     .text = "VOLUME is NAME, or CELL/NAME for any cell that this machine has "
+             "joined. " TIME_TEXT,
+     .details = "Any number of machines can mount a volume. "
+                "A volume or directory that is named like a verb of the noun mount needs the long "
                 "form, as in pactfs mount create list DIR. After CELL/NAME, DIR defaults to "
                 "./NAME. The mount survives the failure of "
                 "replicas. pactfs mount DIR HOME mounts a running local volume, which has one "

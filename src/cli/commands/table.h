@@ -83,7 +83,8 @@ struct noun {
 #define READY_FD    HIDDEN("--ready-fd", "FD")
 #define ALLOW_OTHER FLAG("--allow-other", NULL, \
                          "open the mount to other users, as root's mounts are")
-#define MOUNT_FLAGS FLAG("--nosuid", NULL, "as in mount(8); so are --nodev and --noexec"), \
+#define MOUNT_FLAGS FLAG("--ino32", NULL, "for 32-bit programs without large-file support"), \
+                    FLAG("--nosuid", NULL, "as in mount(8); so are --nodev and --noexec"), \
                     HIDDEN("--nodev", NULL), HIDDEN("--noexec", NULL)
 #define LOG_LEVEL   FLAG("--log", "error|info|debug", "the log level (default: info)")
 #define LOG_SLOW    FLAG("--slow", "DURATION", \

@@ -19,6 +19,7 @@
 #include "core/metrics/shown.h"
 #include "io/nofollow.h"
 #include "io/os/mountinfo.h"
+#include "io/os/volume_inode.h"
 
 #define CLONE_TREE (OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC)
 
@@ -68,7 +69,7 @@ static int note_volume(struct txn_covers *covers, const struct mount_entry *entr
     if (!cover.view)
         return 0;
     if (cover.mount.root[0] && statx(AT_FDCWD, entry->dir, AT_STATX_DONT_SYNC, STATX_INO, &st) == 0)
-        cover.ino = st.stx_ino;
+        cover.ino = volume_inode(AT_FDCWD, entry->dir, 0, st.stx_ino);
     add(covers, &cover);
     return 0;
 }
@@ -200,7 +201,7 @@ static int clone_directory(struct txn_cover *cover, int view)
     int dir = open_without_links(view, cover->mount.root + 1);
     if (dir < 0)
         return errno == ENOENT || errno == ENOTDIR ? ESTALE : errno;
-    int failure = fstat(dir, &st) != 0 ? errno : st.st_ino != cover->ino ? ESTALE : 0;
+    int failure = volume_fstat(dir, &st) != 0 ? errno : st.st_ino != cover->ino ? ESTALE : 0;
     if (!failure && (cover->tree = open_tree(dir, "", CLONE_TREE | AT_EMPTY_PATH)) < 0)
         failure = errno;
     close(dir);

@@ -24,6 +24,7 @@
 #include "core/base/grow.h"
 #include "core/fs/snapshots.h"
 #include "io/fuse/volume_attribute.h"
+#include "io/os/volume_inode.h"
 
 #define KEPT_FLAGS \
     (O_ACCMODE | O_APPEND | O_NONBLOCK | O_SYNC | O_DSYNC | O_DIRECT | O_NOATIME | O_PATH)
@@ -67,7 +68,7 @@ static bool describe(int fd, struct txn_descriptor *one)
                                    .flags = fcntl(fd, F_GETFL) & KEPT_FLAGS,
                                    .shares = -1,
                                    .device = makedev(st.stx_dev_major, st.stx_dev_minor),
-                                   .ino = st.stx_ino,
+                                   .ino = volume_inode(fd, "", AT_EMPTY_PATH, st.stx_ino),
                                    .start = lseek(fd, 0, SEEK_CUR)};
     (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     if (readlink(link, one->path, sizeof one->path - 1) < 0)
@@ -143,7 +144,7 @@ static const char *reopen(const struct txn_descriptor *one)
     if (fd < 0)
         return strerror(errno);
     const char *why = NULL;
-    if (fstat(fd, &st) != 0 || st.st_dev == one->device ||
+    if (volume_fstat(fd, &st) != 0 || st.st_dev == one->device ||
         (st.st_ino != one->ino && one->ino < FS_VERSIONS_INO))
         why = "that name belongs to another file now";
     else if ((one->start > 0 && lseek(fd, one->start, SEEK_SET) < 0) || dup2(fd, one->fd) < 0)

@@ -17,6 +17,7 @@
 #include "core/fs/inode.h"
 #include "io/json_name.h"
 #include "io/nofollow.h"
+#include "io/os/volume_inode.h"
 
 /* --- files. Each of these returns false with errno. --- */
 
@@ -55,7 +56,7 @@ static bool copy_base(const struct set *set, const struct set_inode *inode, int 
     if (from < 0)
         return false;
     errno = ESTALE;
-    bool copied = fstat(from, &st) == 0 && st.st_ino == inode->ino && copy_data(from, to);
+    bool copied = volume_fstat(from, &st) == 0 && st.st_ino == inode->ino && copy_data(from, to);
     *size = (uint64_t)st.st_size;
     close(from);
     return copied;

@@ -332,12 +332,12 @@ void reply_status(struct call *call)
     call_end(call);
 }
 
-void attr_to_wire(const struct fs_attr *attr, struct fuse_attr *out)
+void attr_to_wire(struct narrow *narrow, const struct fs_attr *attr, struct fuse_attr *out)
 {
     struct timespec atime = fs_timespec(attr->atime), mtime = fs_timespec(attr->mtime),
                     ctime = fs_timespec(attr->ctime);
     *out = (struct fuse_attr){
-        .ino = attr->ino,
+        .ino = narrow_inode(narrow, attr->ino),
         .size = attr->size,
         .blocks = attr->blocks,
         .atime = (uint64_t)atime.tv_sec,
@@ -363,6 +363,7 @@ void entry_param(const struct mount *mount, const struct fs_attr *attr, struct f
                                    .attr_timeout = keep,
                                    .entry_timeout = keep};
     fs_stat(attr, &e->attr);
+    e->attr.st_ino = narrow_inode(mount->narrow, attr->ino);
 }
 
 void reply_attr(struct call *call)
@@ -372,7 +373,7 @@ void reply_attr(struct call *call)
         return;
     shared_looked(call);
     fs_stat(&call->request.result.attr, &st);
-    st.st_ino = own_version_number(call);
+    st.st_ino = narrow_inode(call->mount->narrow, own_version_number(call));
     fuse_reply_attr(call->req, &st, change_keep(call, &call->request.result.attr));
     call_end(call);
 }

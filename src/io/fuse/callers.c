@@ -94,8 +94,9 @@ bool caller_kin(uint32_t who, struct caller_kin *out)
 bool descriptor_leads_to(const struct mount *mount, int folder, const char *name, uint64_t ino)
 {
     struct statx file;
-    return statx(folder, name, AT_STATX_DONT_SYNC, STATX_INO, &file) == 0 && file.stx_ino == ino &&
-           file.stx_dev_major == mount->major && file.stx_dev_minor == mount->minor;
+    return statx(folder, name, AT_STATX_DONT_SYNC, STATX_INO, &file) == 0 &&
+           file.stx_ino == narrow_inode(mount->narrow, ino) && file.stx_dev_major == mount->major &&
+           file.stx_dev_minor == mount->minor;
 }
 
 static uint64_t signal_set(const char *status, const char *label)

@@ -119,6 +119,7 @@ static void handle_closed(uv_handle_t *handle)
     if (mount->current)
         shared_unref(&mount->current->shared);
     replay_free(mount);
+    narrow_free(mount->narrow);
     kernel_free(&mount->cache);
     twins_free(&mount->order.twins);
     hash_free(&mount->overlay.former);

@@ -23,9 +23,10 @@
 /* That of a mount with a replayer, whose requests a program that does not know it would execute. */
 #define LEDGER_REPLAY_LAYOUT (LEDGER_LAYOUT | 2u << 16)
 
-#define LEDGER_REPLAY_AT  (UINT64_C(7) << 33) /* offset in ledger_descriptor: replay/shadow.h */
-#define LEDGER_BUFFERS_AT (UINT64_C(1) << 36) /* likewise */
-#define LEDGER_BYTES      (UINT64_C(1) << 40) /* sparse */
+#define LEDGER_REPLAY_AT  (UINT64_C(7) << 33)  /* offset in ledger_descriptor: replay/shadow.h */
+#define LEDGER_NARROW_AT  (UINT64_C(15) << 32) /* likewise: narrow.h */
+#define LEDGER_BUFFERS_AT (UINT64_C(1) << 36)  /* likewise */
+#define LEDGER_BYTES      (UINT64_C(1) << 40)  /* sparse */
 #define LEDGER_INODE_SIZE 32u
 #define LEDGER_OTHER_SIZE 128u
 
@@ -57,7 +58,8 @@ struct ledger_facts {
     /* stale.h. Release 0.5 has none of these, and leaves them alone. */
     uint64_t stale_files;
     uint16_t losses;
-    bool has_new_loss; /* the kernel may still have pages from before it */
+    bool has_new_loss;    /* the kernel may still have pages from before it */
+    uint64_t root_number; /* its st_ino, if narrow.h has changed that; else 0 */
 };
 
 /* An empty one; NULL with errno. */

@@ -368,7 +368,8 @@ static void add_flags(struct text *text, const char *flags)
         if (is_flag(word, length, MOUNT_SYNCFS))
             text_add(text, ",blkdev,blksize=4096");
         else if (!is_flag(word, length, MOUNT_NOLOCK) && !is_flag(word, length, MOUNT_KEEPBINDS) &&
-                 !is_flag(word, length, MOUNT_NOSNAPSHOT) && !is_flag(word, length, MOUNT_NOTIFY))
+                 !is_flag(word, length, MOUNT_NOSNAPSHOT) && !is_flag(word, length, MOUNT_NOTIFY) &&
+                 !is_flag(word, length, MOUNT_INO32))
             text_add(text, ",%.*s", (int)length, word);
         word += length;
     }
@@ -479,6 +480,17 @@ static enum err start_replay(struct mount *mount, struct store_error *error)
                   : OK;
 }
 
+static enum err start_narrowing(struct mount *mount, struct store_error *error)
+{
+    const struct mount_options *options = &mount->options;
+    if (!options->flags || !mount_option(options->flags, MOUNT_INO32))
+        return OK;
+    mount->narrow = narrow_open(options->keeping ? options->keeping->ledger : NULL);
+    return mount->narrow ? OK
+                         : err_say(error, ERR_NOMEM,
+                                   "%.200s: there is no memory for the option ino32", mount->dir);
+}
+
 void mount_destroy_sessions(struct mount *mount)
 {
     if (mount->session)
@@ -556,8 +568,10 @@ enum err mount_open(struct env *env, struct agent *agent, const struct mount_opt
     else if (mount->options.spin_us == UINT32_MAX)
         mount->options.spin_us = 0;
     err = mount->dir ? start_replay(mount, error) : ERR_NOENT;
+    err = err ? err : start_narrowing(mount, error);
     err = err ? err : start_on_device(mount, error);
     if (err != OK) {
+        narrow_free(mount->narrow);
         replay_free(mount);
         mount_destroy_sessions(mount);
         free(mount->dir);

@@ -38,6 +38,8 @@ struct remote;
 #define MOUNT_NOSNAPSHOT "nosnapshot"
 /* Likewise: other machines' changes raise inotify events. See mount_options.feed. */
 #define MOUNT_NOTIFY "notify"
+/* Likewise: inode numbers and directory offsets have 32 bits. See narrow.h. */
+#define MOUNT_INO32 "ino32"
 
 enum mount_rights {
     RIGHTS_FULL,

@@ -30,13 +30,20 @@ static const char *terminated(const struct fs_entry *entry, char name[FS_NAME_MA
     return name;
 }
 
+static off_t offset_behind(const struct call *call, const struct fs_entry *entry)
+{
+    const struct fs_result *result = &call->request.result;
+    return (off_t)narrow_offset(call->mount->narrow, result, (uint32_t)(entry - result->entries));
+}
+
 /* Bytes the entry took, or more than `room` when it does not fit. */
 static size_t add_plain(struct call *call, const struct fs_entry *entry, char *at, size_t room)
 {
     char name[FS_NAME_MAX + 1];
-    struct stat st = {.st_ino = entry->attr.ino, .st_mode = entry->attr.mode};
+    struct stat st = {.st_ino = narrow_inode(call->mount->narrow, entry->attr.ino),
+                      .st_mode = entry->attr.mode};
     return fuse_add_direntry(call->req, at, room, terminated(entry, name), &st,
-                             (off_t)entry->cookie);
+                             offset_behind(call, entry));
 }
 
 struct keep {
@@ -54,7 +61,7 @@ static size_t add_plus(struct call *call, const struct fs_entry *entry, char *at
     if (!is_held(call, entry))
         e.ino = 0;
     return fuse_add_direntry_plus(call->req, at, room, terminated(entry, name), &e,
-                                  (off_t)entry->cookie);
+                                  offset_behind(call, entry));
 }
 
 /* The same with a reference and attributes, if the kernel is to hold on to it. */
@@ -80,7 +87,7 @@ static uint32_t fill(struct call *call, bool plus, size_t *size)
     char *out = (char *)call->buffer->data + BUFFER_HEADER;
     uint32_t i;
     *size = 0;
-    for (i = 0; i < result->entry_count; i++) {
+    for (i = 0; i < narrow_entries(call->mount->narrow, result); i++) {
         size_t room = call->room - *size;
         size_t took = plus ? add_known(call, &result->entries[i], out + *size, room)
                            : add_plain(call, &result->entries[i], out + *size, room);
@@ -131,7 +138,7 @@ static struct call *listing(fuse_req_t req, fuse_ino_t ino, size_t size, off_t c
     restricted_through(call, fi->fh);
     const struct fuse_read_in *in = wire_arguments(call->mount);
     call->room = size < FS_IO_MAX ? size : FS_IO_MAX;
-    call->request.op.offset = (uint64_t)cookie;
+    call->request.op.offset = narrow_cookie(call->mount->narrow, (uint64_t)cookie);
     call->request.op.flags = accessed_flag(call, in->flags) | FS_READDIR_NAMES_SUFFICE;
     return call;
 }

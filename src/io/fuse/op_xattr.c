@@ -132,6 +132,8 @@ static void reply_state(fuse_req_t req, size_t room)
     unpublished_describe(&mount->unpublished, &fields);
     fields_add_number(&fields, "stalled", options->stalled && options->stalled(options->ctx));
     fields_add_number(&fields, "editions", options->editions != NULL);
+    if (mount->narrow)
+        fields_add_number(&fields, "narrow", 1);
     if (options->describe_state)
         options->describe_state(options->ctx, &fields);
     reply_fields(req, &fields, room);

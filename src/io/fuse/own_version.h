@@ -51,7 +51,7 @@ void own_version_describe(struct call *call, const struct fuse_file_info *fi,
 /* The inode that the open file has used last, or else `ino`. */
 uint64_t own_version_inode(struct mount *mount, uint64_t file, uint64_t ino);
 
-/* The st_ino of the attributes with which the call is answered. */
+/* The st_ino of the attributes with which the call is answered, before narrow_inode. */
 uint64_t own_version_number(const struct call *call);
 /* Does it depend on who asks what this inode is? Then the kernel may keep nothing of it. */
 bool own_version_varies(struct mount *mount, uint64_t ino);

@@ -25,6 +25,7 @@
 #include "io/fuse/lock.h"
 #include "io/fuse/making.h"
 #include "io/fuse/mount.h"
+#include "io/fuse/narrow.h"
 #include "io/fuse/opened.h"
 #include "io/fuse/ops.h"
 #include "io/fuse/order.h"
@@ -141,6 +142,7 @@ struct mount {
     struct job_fence job_fence;
     struct overlay overlay;
     struct stale stale;
+    struct narrow *narrow; /* or NULL */
     struct call *live;
     uint64_t top;        /* the directory at the mount point: the root, unless mount_rebound */
     struct fs_attr root; /* shared: its attributes as last told; ino 0: not yet */
@@ -206,7 +208,7 @@ void reply_data(struct call *call);
 /* Answers the error of a call that failed: true. */
 bool reply_failed(struct call *call);
 
-void attr_to_wire(const struct fs_attr *attr, struct fuse_attr *out);
+void attr_to_wire(struct narrow *narrow, const struct fs_attr *attr, struct fuse_attr *out);
 void entry_param(const struct mount *mount, const struct fs_attr *attr, struct fuse_entry_param *e);
 
 /* --- change.c --- */

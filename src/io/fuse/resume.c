@@ -150,7 +150,9 @@ void resume_note_root(struct mount *mount)
 {
     if (!mount->resumable.ledger)
         return;
-    ledger_facts(mount->resumable.ledger)->root = attr_save(&mount->root);
+    struct ledger_facts *facts = ledger_facts(mount->resumable.ledger);
+    facts->root_number = mount->narrow ? narrow_inode(mount->narrow, mount->root.ino) : 0;
+    facts->root = attr_save(&mount->root);
     (void)resume_space(mount);
 }
 

@@ -19,6 +19,7 @@
  *                   the key "refused" if close(2) returned the error, and else "dropped"
  *     failures      changes that were acknowledged and then lost, since its process started
  *     editions      its volume has session semantics
+ *     narrow        it has the option ino32
  *     stalled       the volume does not answer
  *     hoarded       it has an offline copy, which takes changes by itself in a partition
  *     disconnected  that copy does so now

@@ -106,7 +106,7 @@ static void reply_tmpfile(struct call *call)
         out.entry.nodeid = ino;
         stale_ref(call, &call->request.result.attr);
         out.entry.generation = stale_generation(mount, &call->request.result.attr);
-        attr_to_wire(&call->request.result.attr, &out.entry.attr);
+        attr_to_wire(mount->narrow, &call->request.result.attr, &out.entry.attr);
         struct fuse_file_info fi = {.fh = out.open.fh, .flags = call->opens, .noflush = 1};
         if (mount->options.shared)
             kernel_told(&call->kernel, &call->request.result.attr);
@@ -149,10 +149,10 @@ static uint32_t nanoseconds_of(double seconds)
     return (uint32_t)((seconds - (double)(uint64_t)seconds) * 1e9);
 }
 
-static struct wire_statx_out statx_of(const struct fs_attr *attr, double keep)
+static struct wire_statx_out statx_of(const struct fs_attr *attr, uint64_t number, double keep)
 {
     struct fuse_attr a;
-    attr_to_wire(attr, &a);
+    attr_to_wire(NULL, attr, &a);
     int64_t btime = attr->btime / 1000000000, rest = attr->btime % 1000000000;
     return (struct wire_statx_out){
         .attr_valid = (uint64_t)keep,
@@ -163,7 +163,7 @@ static struct wire_statx_out statx_of(const struct fs_attr *attr, double keep)
         .uid = a.uid,
         .gid = a.gid,
         .mode = (uint16_t)a.mode,
-        .ino = a.ino,
+        .ino = number,
         .size = a.size,
         .blocks = a.blocks,
         .atime = to_wire_time(a.atime, a.atimensec),
@@ -181,18 +181,19 @@ static void reply_statx(struct call *call)
     const struct fs_attr *attr = &call->request.result.attr;
     if (call->request.err == OK)
         shared_looked(call);
-    struct wire_statx_out out = statx_of(attr, change_keep(call, attr));
-    out.ino = own_version_number(call);
+    const uint64_t number = narrow_inode(call->mount->narrow, own_version_number(call));
+    struct wire_statx_out out = statx_of(attr, number, change_keep(call, attr));
     answer(call, &out, sizeof out);
 }
 
 void wire_answer_attr(struct call *call, const struct fs_attr *attr)
 {
     struct stat st;
-    struct wire_statx_out body = statx_of(attr, 0);
+    struct wire_statx_out body = statx_of(attr, narrow_inode(call->mount->narrow, attr->ino), 0);
     struct fuse_out_header out = {.len = sizeof out + sizeof body, .unique = call->unique};
     struct iovec iov[2] = {{&out, sizeof out}, {&body, sizeof body}};
     fs_stat(attr, &st);
+    st.st_ino = body.ino;
     if (call->req) {
         fuse_reply_attr(call->req, &st, 0);
         call->req = NULL;
@@ -215,7 +216,8 @@ bool wire_show_root(int device, const struct fuse_in_header *in, const struct le
         return false;
     const uint64_t total = facts->space.total / PAGE_BYTES;
     const uint64_t available = facts->space.available / PAGE_BYTES;
-    struct wire_statx_out statx = statx_of(&root, 0);
+    struct wire_statx_out statx =
+        statx_of(&root, facts->root_number ? facts->root_number : root.ino, 0);
     struct fuse_attr_out attr = {0};
     struct fuse_statfs_out space = {{.blocks = total,
                                      .bfree = available,
@@ -225,7 +227,8 @@ bool wire_show_root(int device, const struct fuse_in_header *in, const struct le
                                      .bsize = PAGE_BYTES,
                                      .namelen = FS_NAME_MAX,
                                      .frsize = PAGE_BYTES}};
-    attr_to_wire(&root, &attr.attr);
+    attr_to_wire(NULL, &root, &attr.attr);
+    attr.attr.ino = statx.ino;
     switch (in->opcode) {
     case FUSE_GETATTR:
         return write_reply(device, in->unique, &attr, sizeof attr);

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "io/os/volume_inode.h"
 #include "jobs/worker/worker.h"
 
 #define IMAGE_NAME_MAX 64u
@@ -52,6 +53,8 @@ static enum err survey_link(struct survey *survey, int dir, const char *link)
     bool seen = fd >= 0 && fstat(fd, &st) == 0 && fstatfs(fd, &fs) == 0 &&
                 readlinkat(dir, link, path, sizeof path - 1) > 0 &&
                 fstatat(dir, link, &mode, AT_SYMLINK_NOFOLLOW) == 0;
+    if (seen && fs.f_type == FUSE_SUPER_MAGIC)
+        st.st_ino = volume_inode(fd, "", AT_EMPTY_PATH, st.st_ino);
     file_close(&fd);
     if (!seen)
         return err_say(survey->error, ERR_IO, "its open files cannot be read: %s", strerror(errno));

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "core/base/assert.h"
+#include "io/os/volume_inode.h"
 #include "jobs/worker/worker.h"
 
 #define LOCKED_AFTER_S 10 /* a new directory is locked by then */
@@ -24,7 +25,7 @@
 static void name_queue(const struct queue *queue, struct text *name)
 {
     struct stat st = {0};
-    fstat(queue->waiting, &st);
+    volume_fstat(queue->waiting, &st);
     text_add(name, "%s %llu", queue->volume.uuid, (unsigned long long)st.st_ino);
 }
 

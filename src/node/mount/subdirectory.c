@@ -18,6 +18,7 @@
 #include "io/fuse/point.h"
 #include "io/nofollow.h"
 #include "io/os/process.h"
+#include "io/os/volume_inode.h"
 
 enum err subdirectory_parse(const char *text, char out[SUBDIRECTORY_MAX], struct store_error *error)
 {
@@ -74,7 +75,9 @@ static int bind_directory(struct subdirectory *subdirectory)
     struct stat st = {0};
     const int root = open(subdirectory->staging, O_PATH | O_CLOEXEC);
     const int dir = root < 0 ? -1 : open_without_links(root, subdirectory->path);
-    int failure = dir < 0 || fstat(dir, &st) != 0 ? errno : S_ISDIR(st.st_mode) ? 0 : ENOTDIR;
+    int failure = dir < 0 || volume_fstat(dir, &st) != 0 ? errno
+                  : S_ISDIR(st.st_mode)                  ? 0
+                                                         : ENOTDIR;
     snprintf(source, sizeof source, "/proc/thread-self/fd/%d", dir);
     if (dir >= 0 && !failure) {
         subdirectory->top = (struct fs_attr){.ino = st.st_ino,

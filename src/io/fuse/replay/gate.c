@@ -195,7 +195,7 @@ static void name_inode(struct call *call)
     kernel_told(&call->kernel, attr);
     entry.nodeid = place_number(mount, attr);
     entry.generation = stale_generation(mount, attr);
-    attr_to_wire(attr, &entry.attr);
+    attr_to_wire(mount->narrow, attr, &entry.attr);
     if (step->call == REPLAY_ASIDE) {
         agent_note(mount->agent, attr->ino)->place = parent_of(call);
         replay->aside = (struct aside){attr->ino, step->at};
@@ -260,7 +260,7 @@ static void reply_unchanged(struct call *call)
         answer_status(call->mount, call->buffer, err_errno(call->request.err));
     } else {
         kernel_told_as_set(&call->kernel, &call->request.result.attr);
-        attr_to_wire(&call->request.result.attr, &out.attr);
+        attr_to_wire(call->mount->narrow, &call->request.result.attr, &out.attr);
         answer(call->mount, call->buffer, 0, BODY(out));
     }
     call_end(call);

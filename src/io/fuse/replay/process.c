@@ -29,6 +29,7 @@
 #include "io/fuse/helper.h"
 #include "io/os/clock.h"
 #include "io/os/process.h"
+#include "io/os/volume_inode.h"
 
 #define TITLE            "pactfs-replayer"
 #define VISIT_MS         100u
@@ -125,7 +126,7 @@ static int verified(int fd, uint64_t ino, struct statx *found)
         return -1;
     const unsigned mask = STATX_INO | STATX_TYPE | STATX_MODE;
     if (statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, mask, found) == 0 &&
-        (!ino || found->stx_ino == ino))
+        (!ino || volume_inode(fd, "", AT_EMPTY_PATH, found->stx_ino) == ino))
         return fd;
     close(fd);
     errno = ESTALE;
