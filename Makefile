@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # A front door to Meson: `make run` gives a mounted volume, `make test` proves the tree.
 .DEFAULT_GOAL := all
-.PHONY: all run stop demo test test-all test-rest test-slice coverage mutants upgrade chaos accidents reconcile guest kubernetes arm64 image manifests sim stable planted determinism bench failover fuzz soak clean install uninstall deb bundle test-bundle format lint sanitize tsan deps help
+.PHONY: all run stop demo test test-all test-rest test-slice test-machines coverage mutants upgrade chaos accidents reconcile guest kubernetes arm64 image manifests sim stable planted determinism bench failover fuzz soak clean install uninstall deb bundle test-bundle format lint sanitize tsan deps help
 
 BUILD  := build
 HOME_DIR := $(CURDIR)/.pactfs
@@ -38,6 +38,10 @@ test-rest: ## test-all without the tests that `make test` runs in the same build
 test-slice: ## a quarter of test-rest, and what the gate always runs; SLICE=1 to 4
 	@scripts/deps build test all
 	@scripts/test --slice "$(SLICE)"
+
+test-machines: ## a real guest that is suspended, paused and reset, and 60 power cuts; needs root
+	@scripts/deps build test all emulator
+	@scripts/test --only machines
 
 chaos: all ## real cells of every preset under faults, then outages, transactions, jobs, watchers, standbys and accidents; CHAOS=--help lists the options
 	@scripts/deps build test all $(if $(CHAOS),,chaos)

@@ -34,6 +34,7 @@ SIMULATOR = 'sim'  # the suite that needs the instrumented build
 ALWAYS = {'linters', 'compat', 'search'}
 QUICK = {'lint', 'unit', 'corpus', 'quick'}
 SANITIZED = {'unit', 'fuzz', 'sanitized'}
+MACHINES = 'machines'  # a guest of QEMU, and the long version of the power cuts
 RELEASES = 'releases'  # these tests build the released programs, which takes too long outside a soak
 # These read no clock, so their outcome is the same however long they wait for a processor.
 COMPUTING = {'lint', 'linters', 'fuzz', 'check', 'model', 'computing'}
@@ -79,7 +80,7 @@ def tests_in(build: str) -> list[Test]:
 
 def is_sliced(suites: Collection[str]) -> bool:
     """Whether a test runs in the plain build of `make test-rest`."""
-    return not {*QUICK, *SANITIZED, RELEASES}.intersection(suites)
+    return not {*QUICK, *SANITIZED, RELEASES, MACHINES}.intersection(suites)
 
 
 def read_table() -> Table:

@@ -261,18 +261,22 @@ def has_kvm() -> bool:
         return os.access('/dev/kvm', os.R_OK | os.W_OK) and bool({'vmx', 'svm'} & set(file.read().split()))
 
 
-def emulator(folder: str, base: str) -> list[str]:
-    """The command."""
+def bare_emulator(folder: str) -> list[str]:
+    """The beginning of the command for a Guest in this folder. Its kernel, disks and network follow."""
     accelerator = 'kvm' if has_kvm() else 'tcg,thread=multi'
     return ['qemu-system-x86_64', '-machine', 'q35,sata=off', '-accel', accelerator, '-cpu', 'max', '-smp', '1', '-m', '1024',
             '-nodefaults', '-no-user-config', '-display', 'none', '-daemonize', '-pidfile', f'{folder}/pid',
-            '-kernel', f'{base}/vmlinuz', '-initrd', f'{base}/initrd',
-            '-append', 'root=/dev/vda rw console=ttyS0 net.ifnames=0 quiet systemd.show_status=0 fsck.mode=skip mitigations=off',
             '-serial', f'file:{folder}/console', '-qmp', f'unix:{folder}/monitor,server=on,wait=off',
-            '-drive', f'file={folder}/root.qcow2,if=virtio,cache=unsafe', '-drive', f'file={folder}/product.img,if=virtio,format=raw,read-only=on',
-            '-netdev', 'user,id=lan,restrict=on', '-device', 'virtio-net-pci,netdev=lan',
-            '-device', 'virtio-rng-pci', '-device', 'vmgenid,guid=auto', '-device', 'virtio-serial-pci',
+            '-device', 'virtio-rng-pci', '-device', 'virtio-serial-pci',
             '-chardev', f'socket,path={folder}/agent,server=on,wait=off,id=agent', '-device', 'virtserialport,chardev=agent,name=org.qemu.guest_agent.0']
+
+
+def emulator(folder: str, base: str) -> list[str]:
+    """The command."""
+    return [*bare_emulator(folder), '-kernel', f'{base}/vmlinuz', '-initrd', f'{base}/initrd',
+            '-append', 'root=/dev/vda rw console=ttyS0 net.ifnames=0 quiet systemd.show_status=0 fsck.mode=skip mitigations=off',
+            '-drive', f'file={folder}/root.qcow2,if=virtio,cache=unsafe', '-drive', f'file={folder}/product.img,if=virtio,format=raw,read-only=on',
+            '-netdev', 'user,id=lan,restrict=on', '-device', 'virtio-net-pci,netdev=lan', '-device', 'vmgenid,guid=auto']
 
 
 def overlay(back: str, form: str, path: str) -> None:

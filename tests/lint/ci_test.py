@@ -13,7 +13,7 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 # Each stage notes its name and whether its system exists. The environment gives its exit code and last line. `forever` never ends.
 STAND_IN = '''#!/bin/bash
 case ${DEBIAN-host}$1 in 12*) stage=old ;; 13bash) stage=early ;; 13*) stage=new ;; *) stage=host ;; esac
-[ $stage != old ] || { echo "$2"; cat "${PACTFS_CHANGED:-/dev/null}"; } >.git/asked
+[ $stage != old ] || { echo "${*:2}"; cat "${PACTFS_CHANGED:-/dev/null}"; } >.git/asked
 echo "$stage:${CI-}:$([ -d "${BARE-}" ] && echo kept)" >>.git/stages
 [ $stage != early ] || { mkdir "$BARE"; echo "$BARE" >.git/root; }
 read -r code line <<<"${!stage}"
@@ -108,7 +108,7 @@ class Rotation(Checkout):
 
     def test_all(self) -> None:
         self.assertEqual(self.run_ci('--all'), (0, '7 passed, 0 failed', ['old:true:', 'new::kept']))
-        self.assertEqual(self.asked(), ['make test-rest'])
+        self.assertEqual(self.asked(), ['make test-rest make test-machines'])
 
     def test_bad_arguments_run_nothing(self) -> None:
         for words in (['--slice'], ['--slice', '5'], ['--slice', '12'], ['--next'], ['--next', 'nothing'], ['--all', '1'], ['1']):
