@@ -13,7 +13,7 @@
 #include "io/fuse/narrow.h"
 #include "io/os/volume_inode.h"
 
-#define RANGES ((1u << 20) + 100u) /* more than the table holds */
+#define RANGES ((UINT64_C(1) << 20) + 100) /* more than the table holds */
 
 static void a_full_table_gives_no_number_twice(void **state)
 {
