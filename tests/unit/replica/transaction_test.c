@@ -534,6 +534,31 @@ static void sees_what_was_answered_behind(void **state)
     assert_false(reply.reply.lease.exclusive);
 }
 
+/* C3 of serve.c. OTHER gives up while its beginning waits for AGENT. A transaction that nobody
+ * ends would deny exclusive leases for ever. */
+static void begins_for_no_session_that_has_ended(void **state)
+{
+    struct manager *m = *state;
+    struct asked change = ask_for(0, named(FS_MKDIR, "a"));
+    struct asked begins = ask_for(TXN, (struct fs_op){.code = FS_BEGIN});
+    struct message reply;
+    change.caches = begins.other = true;
+    change.behind = (struct message_behind){.able = true, .first = 1};
+    m->other = manager_open(m, OTHER, false);
+    m->session = manager_open(m, AGENT, true);
+    assert_int_equal(manager_do(m, &change, &reply), OK);
+    manager_forget(m);
+    manager_ask(m, &begins);
+    manager_give(m, OTHER, &(struct message){.kind = MESSAGE_CLOSE, .session = m->other});
+    manager_pass(m, 50 * MS);
+    manager_give_back(m);
+    manager_pass(m, FAILOVER / 5);
+    change.serial = ++serial;
+    change.op = named(FS_MKDIR, "b");
+    assert_int_equal(manager_do(m, &change, &reply), OK);
+    assert_true(reply.reply.lease.exclusive);
+}
+
 /* --- isolate = 2pl: schedule.c --- */
 
 #define SECOND 78u /* another transaction */
@@ -705,6 +730,7 @@ int transactions_run(void)
         T(leaves_nothing_behind),
         T(session_that_ends_in_the_middle),
         T(sees_what_was_answered_behind),
+        T(begins_for_no_session_that_has_ended),
         L(reads_what_is_there_and_keeps_it),
         L(the_youngest_of_a_circle_gives_way),
         L(nobody_waits_longer_than_for_a_failover),
