@@ -92,6 +92,13 @@ class Paths(unittest.TestCase):
         self.assertEqual(site.read(f'{self.there}/file'), data)
         self.assertTrue(self.path.dropped)
 
+    def test_a_black_hole_that_drops_the_handshake(self):
+        """The least MTU of IPv6, as some VPNs have. The node's part of the TLS handshake is one larger packet."""
+        data = os.urandom(1 << 18)
+        self.path.largest = 1280 + 14
+        site.write(f'{self.here}/file', data)
+        self.assertEqual(site.read(f'{self.there}/file'), data)
+
     def test_writes_through_an_interface_that_drops(self):
         """The other end of a veth pair has the smaller MTU, as a container's often has. TCP then counts no retransmission."""
         data, box = os.urandom(1 << 20), self.machines.add('box')

@@ -137,13 +137,25 @@ static ssize_t give(struct conn *conn, const struct iovec *pieces, int count)
     return n;
 }
 
+/* The last byte travels alone. If a black hole drops the rest, that byte arrives out of order, and
+ * the dialler can tell the loss from a node that is silent (path.c, PA3). */
+static ssize_t give_handshake(struct conn *conn, uint8_t *bytes, size_t len)
+{
+    const ssize_t n = give(conn, &(struct iovec){bytes, len - 1}, 1);
+    if (n != (ssize_t)len - 1)
+        return n;
+    return give(conn, &(struct iovec){bytes + n, 1}, 1) == 1 ? n + 1 : n;
+}
+
 bool seal_push(struct conn *conn)
 {
     struct transport *t = conn->transport;
     if (t->cipher_of != conn || t->cipher_len == 0)
         return true;
     struct iovec piece = {t->cipher, t->cipher_len};
-    ssize_t n = give(conn, &piece, 1);
+    ssize_t n = conn->server && conn->state == CONN_HANDSHAKE
+                    ? give_handshake(conn, t->cipher, t->cipher_len)
+                    : give(conn, &piece, 1);
     t->cipher_of = NULL;
     t->cipher_len = 0;
     if (n < 0)

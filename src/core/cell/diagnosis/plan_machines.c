@@ -406,7 +406,8 @@ struct step *plan_registry(const struct exam *exam)
         return rescue_registry(exam);
     return step_or(step_wait(exam,
                              "Wait a minute: most members of the registry run. Then check "
-                             "their ports, by default 4701 and 4702, and HOME/registry/etcd.log."),
+                             "their ports, by default 4701 and 4702, the MTU between them, and "
+                             "HOME/registry/etcd.log."),
                    rescue_registry(exam));
 }
 
@@ -453,8 +454,8 @@ struct step *plan_links(const struct exam *exam)
             return plan_clocks(exam); /* a certificate may be refused */
         if (other)
             return step_new(exam, "repair-link",
-                            "Repair the network between %s and %s: check the routes and firewalls "
-                            "for %s and %s.",
+                            "Repair the network between %s and %s: check the routes, the firewalls "
+                            "and the MTU for %s and %s.",
                             node->name, other->name, node->address, other->address);
     }
     EACH_ROW (node, exam->facts->nodes)
