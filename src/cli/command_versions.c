@@ -394,15 +394,15 @@ static enum err open_version(const struct past_file *file, struct file_version *
 
 /* The next bytes, FS_IO_MAX at most. Behind the end there are none. */
 static enum err read_some(const struct past_file *file, const struct file_version *version,
-                          uint64_t txn, uint64_t at, struct bytes *out)
+                          uint64_t txn, uint64_t at, uint64_t end, struct bytes *out)
 {
     static uint8_t into[FS_IO_MAX];
     struct request *request = prepare(file, FS_READ, version->ino, txn);
     *out = (struct bytes){into, 0};
-    if (at >= version->size)
+    if (at >= end)
         return OK;
     request->op.offset = at;
-    request->op.length = version->size - at < FS_IO_MAX ? version->size - at : FS_IO_MAX;
+    request->op.length = end - at < FS_IO_MAX ? end - at : FS_IO_MAX;
     request->into = into;
     enum err err = errand_do(file->errand);
     out->len = err == OK ? errand_result(file->errand)->length : 0;
@@ -424,7 +424,7 @@ static int show(const struct past_file *file, const char *text, struct file_vers
     struct bytes some = {.len = 1};
     enum err err = open_version(file, version, &txn);
     for (; err == OK && some.len; at += some.len) {
-        err = read_some(file, version, txn, at, &some);
+        err = read_some(file, version, txn, at, version->size, &some);
         if (some.len && fwrite(some.data, 1, some.len, stdout) != some.len)
             return complain("cannot write to standard output: %s", strerror(errno));
     }
@@ -478,20 +478,46 @@ static bool all_zeros(struct bytes bytes)
            (bytes.data[0] == 0 && memcmp(bytes.data, bytes.data + 1, bytes.len - 1) == 0);
 }
 
-static enum err copy(struct bringing *b)
+static enum err copy_range(struct bringing *b, uint64_t at, uint64_t end)
 {
     struct bytes some = {.len = 1};
     enum err err = OK;
-    for (uint64_t at = 0; err == OK && some.len; at += some.len) {
-        err = read_some(b->file, b->version, b->from, at, &some);
+    for (; err == OK && some.len; at += some.len) {
+        err = read_some(b->file, b->version, b->from, at, end, &some);
         b->unread = err != OK;
-        if (err != OK || all_zeros(some)) /* a hole stays one */
+        if (err != OK || all_zeros(some))
             continue;
         struct fs_op *op = ask(b->file, FS_WRITE, b->ino, b->to);
         op->offset = at;
         op->value = some;
         op->length = some.len;
         err = errand_do(b->file->errand);
+    }
+    return err;
+}
+
+/* As lseek(2), but it finds the size if there is no more data. */
+static enum err seek(struct bringing *b, int whence, uint64_t from, uint64_t *found)
+{
+    struct fs_op *op = ask(b->file, FS_SEEK, b->version->ino, b->from);
+    op->offset = from;
+    op->flags = (uint32_t)whence;
+    const enum err err = errand_do(b->file->errand);
+    *found = err == OK ? errand_result(b->file->errand)->offset : b->version->size;
+    b->unread = err != OK && err != ERR_NXIO;
+    return b->unread ? err : OK;
+}
+
+/* Holes stay holes, and cost nothing. */
+static enum err copy(struct bringing *b)
+{
+    enum err err = OK;
+    for (uint64_t data, hole = 0; err == OK && hole < b->version->size;) {
+        err = seek(b, SEEK_DATA, hole, &data);
+        if (err == OK)
+            err = seek(b, SEEK_HOLE, data, &hole);
+        if (err == OK)
+            err = copy_range(b, data, hole);
     }
     return err;
 }

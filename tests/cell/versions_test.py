@@ -310,11 +310,26 @@ class Closes(Mounting):
             os.close(fd)
         self.assertEqual([text for _, _, text in self.versions(path)], saves[::-1])
 
+    def sparse(self):
+        """A restored version has the holes that it had, and terabytes of them are not read."""
+        path, places = os.path.join(self.twins('h', 'share = unix')[0], 'file'), (1 << 20, (1 << 20) + 65536, 1 << 44)
+        with open(path, 'wb', buffering=0) as file:
+            for place in places:
+                os.pwrite(file.fileno(), b'%d' % place, place)
+            file.truncate(1 << 45)
+        before = os.stat(path)
+        self.put(path, b'small')
+        self.pactfs('restore', path, '1')
+        self.assertEqual((os.stat(path).st_size, os.stat(path).st_blocks), (1 << 45, before.st_blocks))
+        with open(path, 'rb') as file:
+            self.assertEqual([int(os.pread(file.fileno(), 99, place).rstrip(b'\0')) for place in places], list(places))
+
     def test_all(self):
         self.cell_of(3)
         self.sessions()
         self.serial()
         self.at_once()
+        self.sparse()
 
 
 if __name__ == '__main__':

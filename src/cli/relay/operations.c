@@ -5,6 +5,7 @@
 #include "cli/relay/operations.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "core/fs/closed.h"
 #include "core/fs/snapshots.h"
@@ -93,6 +94,7 @@ static bool is_about_files(struct relay_user *user, const struct fs_op *op)
         return op->txn != 0;
     case FS_OPEN:
     case FS_READ:
+    case FS_SEEK:
         return op->txn && op->length <= FS_IO_MAX && is_admitted(user, op->ino) &&
                owns(user, op->ino, op->txn);
     case FS_MKNOD:
@@ -112,10 +114,17 @@ static bool changes(const struct fs_op *op)
            op->code == FS_WRITE || op->code == FS_SETATTR;
 }
 
+static bool has_known_flags(const struct fs_op *op)
+{
+    if (op->code == FS_SEEK)
+        return op->flags == SEEK_DATA || op->flags == SEEK_HOLE;
+    return !op->flags || (op->code == FS_BEGIN && op->flags == FS_BEGIN_AT);
+}
+
 /* PBFT replicas do not check the directories above an inode, and keep no versions. */
 static enum err check(struct relay_user *user, const struct fs_op *op)
 {
-    if (op->flags && (op->code != FS_BEGIN || op->flags != FS_BEGIN_AT))
+    if (!has_known_flags(op))
         return ERR_PERM;
     if (changes(op) && !user->may_change)
         return ERR_READ_ONLY;
