@@ -393,16 +393,20 @@ static enum err open_version(const struct past_file *file, struct file_version *
 }
 
 /* The next bytes, FS_IO_MAX at most. Behind the end there are none. */
+struct extent {
+    uint64_t at, end;
+};
+
 static enum err read_some(const struct past_file *file, const struct file_version *version,
-                          uint64_t txn, uint64_t at, uint64_t end, struct bytes *out)
+                          uint64_t txn, struct extent extent, struct bytes *out)
 {
     static uint8_t into[FS_IO_MAX];
     struct request *request = prepare(file, FS_READ, version->ino, txn);
     *out = (struct bytes){into, 0};
-    if (at >= end)
+    if (extent.at >= extent.end)
         return OK;
-    request->op.offset = at;
-    request->op.length = end - at < FS_IO_MAX ? end - at : FS_IO_MAX;
+    request->op.offset = extent.at;
+    request->op.length = extent.end - extent.at < FS_IO_MAX ? extent.end - extent.at : FS_IO_MAX;
     request->into = into;
     enum err err = errand_do(file->errand);
     out->len = err == OK ? errand_result(file->errand)->length : 0;
@@ -424,7 +428,7 @@ static int show(const struct past_file *file, const char *text, struct file_vers
     struct bytes some = {.len = 1};
     enum err err = open_version(file, version, &txn);
     for (; err == OK && some.len; at += some.len) {
-        err = read_some(file, version, txn, at, version->size, &some);
+        err = read_some(file, version, txn, (struct extent){at, version->size}, &some);
         if (some.len && fwrite(some.data, 1, some.len, stdout) != some.len)
             return complain("cannot write to standard output: %s", strerror(errno));
     }
@@ -483,7 +487,7 @@ static enum err copy_range(struct bringing *b, uint64_t at, uint64_t end)
     struct bytes some = {.len = 1};
     enum err err = OK;
     for (; err == OK && some.len; at += some.len) {
-        err = read_some(b->file, b->version, b->from, at, end, &some);
+        err = read_some(b->file, b->version, b->from, (struct extent){at, end}, &some);
         b->unread = err != OK;
         if (err != OK || all_zeros(some))
             continue;

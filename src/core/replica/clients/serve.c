@@ -7,8 +7,8 @@
  *       group.h); any copy may execute reads under `read = one`.
  *   C2  An answer leaves when everything that it rests on is committed and, for a change, `least`
  *       replicas are there; that of the one that leads also only while it may answer.
- *   C3  A call that is dropped gives no answer. If it was still waiting, it is not executed: nothing
- *       would end a transaction, a snapshot read or a lock that it began for a session that is gone.
+ *   C3  A call that is dropped gives no answer. If it was still waiting, it is not executed:
+ *       nothing would end a transaction, snapshot read or lock of a session that is gone.
  *   C4  Where any copy answers with what is newest, it may still do so when it has read, and when
  *       it answers (reader.c).
  *   C5  The success of a durable request rests on every earlier record, even if the request wrote
