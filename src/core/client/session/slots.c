@@ -67,7 +67,7 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
     message.request.epoch = slot_is_leased(slot) ? remote->leases.epoch : 0;
     message.request.durable = slot->asked.durable;
     if (remote->route.ops == &route_primary)
-        message.request.sent_ms = remote_now(remote) / 1000000;
+        message.request.sent_ms = slot->attempts.first_ns / 1000000;
     message.visit.noted = slot->identity.noted;
     message.visit.fence = slot->identity.fence;
     if (remote->write_back.able)
