@@ -287,10 +287,12 @@ def spool(trial: Trial, files: int) -> None:
     taker = trial.mount(trial.neighbour, 'taker')
     for first in range(0, files, 1000):
         batch = [trial.top / str(number) for number in range(first, min(first + 1000, files))]
-        for action in (os.mknod, os.unlink):
-            for path in batch:
-                action(path)
-            sync(trial.top)
+        for path in batch:
+            os.mknod(path)
+        sync(trial.top)
+        for path in batch:
+            path.unlink()
+        sync(trial.top)
     trial.rest()
     with trial.step('list'):
         for _ in range(200):
