@@ -14,6 +14,7 @@
 #include "node/cell/calls.h"
 #include "node/cell/chunks/drain.h"
 #include "node/cell/commands.h"
+#include "node/cell/health/vitals.h"
 #include "node/cell/machines/certificates.h"
 #include "node/cell/registry/manager.h"
 #include "node/cell/volumes/survey.h"
@@ -24,6 +25,7 @@
 #define LEAVE_ASKS    (1000 * CELL_MS)  /* between two rounds of questions */
 #define LEAVE_MS      (60u * 60 * 1000) /* on the control socket */
 #define LEAVE_CALL_MS 20000u
+#define LEAVE_REFILL  (20000 * CELL_MS) /* for a successor in the registry */
 
 /* --- a node that has nothing left is removed --- */
 
@@ -179,13 +181,30 @@ void leave_over(struct cell *cell)
     }
 }
 
+/* Until then the registry survives no failure, and the administrator may stop the next node. */
+static bool awaits_successor(struct leave *leave)
+{
+    struct cell *cell = leave->ask->cell;
+    const struct registry_facts registry = vitals_registry(cell);
+    bool has_spare = false;
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        const struct record_node *node = &cell->catalog->nodes[i].record;
+        has_spare |= !node->registry && !node->leaving && node_alive(cell, node->number);
+    }
+    if (leave->until_ns > cell_now(cell) + LEAVE_REFILL)
+        leave->until_ns = cell_now(cell) + LEAVE_REFILL;
+    return has_spare && registry.count < registry.wanted && cell_now(cell) < leave->until_ns;
+}
+
 static void watch_leaving(struct env_timer *timer)
 {
     struct leave *leave = OWNER(timer, struct leave, timer);
     struct cell *cell = leave->ask->cell;
     uint32_t left = replicas_of(cell, leave->node);
     struct drained drained = drain_look(&cell->plane, leave->node, DRAIN_NODE);
-    if (!cell_node(cell, leave->node)) {
+    if (!cell_node(cell, leave->node) && awaits_successor(leave)) {
+        cell->env->ops->timer_start(cell->env, &leave->timer, LEAVE_STEP);
+    } else if (!cell_node(cell, leave->node)) {
         answer_leave(leave,
                      json_pack("{s:b, s:b, s:i}", "ok", 1, "left", 1, "replicas", (int)left));
     } else if (!cell_node(cell, leave->node)->record.leaving && !catalog_lags(cell->catalog)) {
@@ -207,7 +226,6 @@ static void watch_leaving(struct env_timer *timer)
             ask_progress(leave->ask,
                          json_pack("{s:o}", "progress", leave_progress(leave, &drained)));
         ask_for_reasons(leave);
-        leave->timer.fire = watch_leaving;
         cell->env->ops->timer_start(cell->env, &leave->timer, LEAVE_STEP);
     }
 }
@@ -241,6 +259,7 @@ static void leave_begun(struct edit *edit, enum err err)
     uint32_t ms = leave->ask->control ? LEAVE_MS : LEAVE_CALL_MS;
     leave->until_ns = cell_now(edit->cell) + ms * CELL_MS;
     leave->told = UINT32_MAX;
+    leave->timer.fire = watch_leaving;
     LIST_INSERT_HEAD(&edit->cell->machines.leaves.awaited, leave, link);
     watch_leaving(&leave->timer);
 }
