@@ -196,6 +196,10 @@ class Shell(jobs_test.Case):
         self.wait_for('it has its lock again', lambda: self.job(job)['state'] == 'running')
         self.release('go')
         self.assertEqual((self.jobs('wait', job).stdout, self.job(job)['lost_attempts'], self.job(job)['worker']), ('runs\n', 0, first.name))
+        other.kill()
+        other.wait()
+        job = self.submit('echo again')  # the lost locks fence the worker no more than its job
+        self.assertEqual((self.jobs('wait', job).stdout, self.job(job)['worker']), ('again\n', first.name))
 
     def check_stopped_worker(self):
         """Its mount lives, and keeps its locks."""

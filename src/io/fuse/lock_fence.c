@@ -63,10 +63,10 @@ bool lock_fence_bars(struct call *call)
     uint32_t count;
     struct locker *all = lock_list_lockers(mount, &count);
     bool bars = false;
-    /* A worker's locks do not protect its jobs: FG5 of fencing.h. */
+    const bool of_queue = call->request.by_job || caller_runs(who, JOB_WORKER_NAME); /* LF5 */
     for (const struct locker *one = all; all && one < all + count && !bars; one++)
-        bars = one->is_lost && (one->by_job || !call->request.by_job) &&
-               descends_from(call, who, one, all, count);
+        bars =
+            one->is_lost && (one->by_job || !of_queue) && descends_from(call, who, one, all, count);
     free(all);
     return bars;
 }

@@ -10,6 +10,8 @@
  *   LF3  A caller that /proc does not show is fenced if its user's lock may protect it (FG4 of
  *        core/client/journal/fencing.h).
  *   LF4  A page of a mapping counts as a change by the process that opened the file.
+ *   LF5  A worker's locks merely detect failures, so their loss fences neither the worker nor its
+ *        jobs (FG5). The queue fences a lost attempt by itself.
  */
 #ifndef PACTFS_IO_FUSE_LOCK_FENCE_H
 #define PACTFS_IO_FUSE_LOCK_FENCE_H

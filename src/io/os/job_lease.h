@@ -18,6 +18,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define JOB_WORKER_NAME "pactfs-worker" /* of its processes: io/fuse/lock_fence.h, LF5 */
+
 #define JOB_LEASE_MS       2000u
 #define JOB_LEASE_LAPSE_MS 600000u /* for so long after its end it can still be renewed */
 

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
@@ -469,6 +470,7 @@ int worker_serve(const struct arguments *arguments)
     int code = machine_configure(&serving.worker, arguments);
     if (code != EXIT_DONE)
         return code;
+    prctl(PR_SET_NAME, JOB_WORKER_NAME);
     serving.slots = zarray(serving.worker.slots, sizeof *serving.slots);
     void *shared = mmap(NULL, serving.worker.slots * sizeof *serving.reports,
                         PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
