@@ -696,17 +696,19 @@ static void successor_owes_what_was_promised(void **state)
     struct message reply;
     uint64_t ino = make_file(m, "f");
     struct asked change = ask_for(0, 1, FS_UNLINK, FS_ROOT_INO, "f");
-    struct message resign = {
-        .kind = MESSAGE_RESIGN, .version = WIRE_CURRENT, .resign.leases_ns = 300 * MS};
-    follow(m);
+    struct message resign = {.kind = MESSAGE_RESIGN,
+                             .version = WIRE_CURRENT,
+                             .resign = {.leases_ns = 300 * MS, .successor = SELF}};
+    manager_view(m, m->view.number + 1, 2, BIT(1) | BIT(2));
     manager_pass(m, HEARTBEAT);
     manager_give(m, 2, &resign);
-    manager_view(m, m->view.number + 1, SELF, BIT(1));
+    manager_pass(m, 100 * MS);
+    assert_true(part_is(m, ROLE_PRIMARY)); /* by its own proposal; else FC13 applies */
     manager_forget(m);
     manager_pass(m, 10 * MS);
     assert_int_equal(other(m, FS_GETATTR, ino, NULL), OK);
     manager_ask(m, &change);
-    manager_pass(m, 250 * MS);
+    manager_pass(m, 150 * MS);
     assert_false(manager_reply(m, &change, &reply));
     manager_pass(m, 250 * MS);
     assert_true(manager_reply(m, &change, &reply));

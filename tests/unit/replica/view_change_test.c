@@ -352,6 +352,25 @@ static void successor_does_not_believe_that_of_release_0_6(void **state)
     assert_false(changes_at_once_after_take_over(*state, 6));
 }
 
+/* FC13. This replica stood still, and the hand-over may have gone to its clone. */
+static void successor_waits_for_the_leases_of_its_clone(void **state)
+{
+    struct manager *m = *state;
+    const struct asked change = make_directory();
+    struct message reply;
+    m->alive[2] = false;
+    manager_view(m, m->view.number + 1, 2, BOTH);
+    manager_pass(m, 4 * HEARTBEAT);
+    m->alive[2] = true;
+    manager_view(m, m->view.number + 1, SELF, BOTH);
+    manager_pass(m, HEARTBEAT / 2);
+    manager_ask(m, &change);
+    manager_pass(m, 3 * HEARTBEAT);
+    assert_false(manager_reply(m, &change, &reply));
+    manager_pass(m, 3 * HEARTBEAT);
+    assert_true(manager_reply(m, &change, &reply) && reply.err == OK);
+}
+
 /* --- the next view --- */
 
 /* L5 of primary.c: it cannot take the records of the view's primary. */
@@ -430,6 +449,7 @@ int view_change_run(void)
         TEST(restarted_primary_resigns_with_its_earlier_leases),
         TEST(successor_believes_that_the_leases_have_ended),
         TEST(successor_does_not_believe_that_of_release_0_6),
+        TEST(successor_waits_for_the_leases_of_its_clone),
         TEST(fenced_candidate_yields_to_a_former_primary_with_more),
         TEST(doubting_candidate_yields_although_it_is_current),
         TEST(outdated_home_keeps_its_last_member),

@@ -30,6 +30,8 @@
  *        clone may have proposed an equal one.
  *   FC12 A replica that is fenced ignores its primary until it has read the view from the registry.
  *        Its clone may have deposed that primary, whose word must then not end the fence.
+ *   FC13 A clone may have granted leases in a view of FC3. The replica waits for those, unless the
+ *        former primary's word reaches it, and so no clone.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_FENCE_H
 #define PACTFS_REPLICA_PRIMARY_FENCE_H

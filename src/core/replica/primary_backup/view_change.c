@@ -120,6 +120,8 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
         clients_learn_leases(p->clients, (struct lease_news){.kind = LEASES_NONE});
     else if (appointment != NOT_APPOINTED && comes_from_outside(p))
         clients_learn_leases(p->clients, (struct lease_news){.kind = LEASES_OF_OTHER_HISTORY});
+    else if (appointment == APPOINTED_NEW && !is_own_proposal(p, view)) /* FC13 */
+        clients_learn_leases(p->clients, (struct lease_news){.kind = LEASES_POSSIBLE});
     install(p, view, revision);
     take_role(p, appointment);
 }
