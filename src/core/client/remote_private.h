@@ -87,6 +87,7 @@ struct remote {
     struct agent_locks locks;
     void (*begun)(void *ctx, enum err err);
     void *begun_ctx;
+    enum err begin_failure; /* for `begun`, if there is no session at begin_until */
     uint64_t begin_until;
     struct leaving leaving;
     struct rest rest;

@@ -464,6 +464,10 @@ static void beginning_has_an_end(void **state)
     assert_int_equal(begin(all, 2 * SECOND), ERR_ACCES);
     all->nodes[1].opens = ERR_NO_VIEW;
     assert_int_equal(begin(all, 2 * SECOND), ERR_TIMEOUT);
+    all->nodes[1].opens = ERR_NOSPC;
+    before = sim_now(all->sim);
+    assert_int_equal(begin(all, 2 * SECOND), ERR_NOSPC);
+    assert_true(sim_now(all->sim) - before >= 2 * SECOND); /* another node may take over */
     all->nodes[1].opens = OK;
     assert_int_equal(begin(all, 2 * SECOND), OK);
     managers_free(all);

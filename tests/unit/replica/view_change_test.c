@@ -428,6 +428,28 @@ static void outdated_home_keeps_its_last_member(void **state)
     assert_int_equal(m->view.count, 1);
 }
 
+/* FC8. Node 3 has lost its disk, and has not asked to join yet. */
+static void outdated_home_keeps_its_last_whole_member(void **state)
+{
+    struct manager *m = *state;
+    const struct asked change = make_directory();
+    m->alive[3] = m->takes[3] = true;
+    m->has[3] = store_last_stamp(m->store);
+    manager_view(m, m->view.number + 1, SELF, BOTH | 1u << 3);
+    manager_pass(m, FAILOVER);
+    assert_int_equal(manager_do(m, &change, NULL), OK);
+    m->takes[3] = false;
+    m->has[3] = (struct stamp){0};
+    m->guard.face.standing.outdated = true;
+    manager_incarnation(m, FENCE_CLONE);
+    manager_give(m, 2, &(struct message){.kind = MESSAGE_RESIGN});
+    manager_pass(m, FAILOVER / 2);
+    assert_true(view_has(&m->view, 2));
+    m->has[3] = store_last_stamp(m->store);
+    manager_pass(m, FAILOVER / 2);
+    assert_false(view_has(&m->view, 2));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int view_change_run(void)
@@ -453,6 +475,7 @@ int view_change_run(void)
         TEST(fenced_candidate_yields_to_a_former_primary_with_more),
         TEST(doubting_candidate_yields_although_it_is_current),
         TEST(outdated_home_keeps_its_last_member),
+        TEST(outdated_home_keeps_its_last_whole_member),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

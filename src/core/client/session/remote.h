@@ -127,8 +127,9 @@ void remote_abandon(struct remote *remote);
  * true and its new_ino 0. */
 struct executor *remote_executor(struct remote *remote);
 
-/* done(ctx, err) once there is a session: OK; TIMEOUT after `within_ns`; what a primary answered
- * that will give none. Requests may be made before; they wait. */
+/* done(ctx, err) once there is a session: OK; TIMEOUT after `within_ns`, or NOSPC then if a primary
+ * had no space for it; what a primary answered that will give none. Requests may be made before;
+ * they wait. */
 void remote_begin(struct remote *remote, uint64_t within_ns, void (*done)(void *ctx, enum err err),
                   void *ctx);
 void remote_deliver(struct remote *remote, uint32_t from, const struct message *message);

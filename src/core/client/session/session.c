@@ -38,6 +38,7 @@ void remote_begin(struct remote *remote, uint64_t within_ns, void (*done)(void *
     remote->begun = done;
     remote->begun_ctx = ctx;
     remote->begin_until = now + within_ns;
+    remote->begin_failure = ERR_TIMEOUT;
     if (remote->session && !remote->journal.adopted)
         tell_begun(remote, OK);
     else
@@ -126,7 +127,9 @@ void session_opened(struct remote *remote, uint32_t from, const struct message *
         return;
     locate_learn(remote, &message->terms.view);
     if (message->err != OK || message->session == 0) {
-        if (!remote->session && message->err != OK && !passes(message->err))
+        if (message->err == ERR_NOSPC) /* that primary hands over as soon as the others suffice */
+            remote->begin_failure = ERR_NOSPC;
+        else if (!remote->session && message->err != OK && !passes(message->err))
             tell_begun(remote, message->err);
         return;
     }
@@ -235,7 +238,7 @@ uint64_t session_pause(const struct remote *remote)
 void session_tick(struct remote *remote, uint64_t now)
 {
     if (remote->begun && now >= remote->begin_until)
-        tell_begun(remote, ERR_TIMEOUT);
+        tell_begun(remote, remote->begin_failure);
     leaving_tick(remote, now);
     if (remote->session && now >= remote->renewed_ns + session_pause(remote))
         session_probe(remote, now);

@@ -12,6 +12,7 @@ void fence_stands(struct primary *p, enum fence_cause cause)
     p->fence.standing = p->group.guard->standing;
     if (cause != FENCE_NONE) {
         p->fence.cause = p->fence.kept ? p->fence.cause : cause;
+        p->fence.since = now_ns(p);
         p->agreement->fenced(p);
     } else if (p->durability.fenced && is_primary(p) && p->fence.standing.displaced) {
         p->agreement->fenced(p); /* FC6 */
@@ -67,10 +68,24 @@ struct registry_condition fence_condition(const struct primary *p)
     return (struct registry_condition){p->fence.key, p->fence.standing.revision};
 }
 
+/* FC8. A member that has lost its disk still answers heartbeats, but with an empty log. */
+static bool has_successor(const struct primary *p, const struct view *view)
+{
+    if (!is_primary(p))
+        return view->count > 1; /* they have answered its flush (durability.c, M9) */
+    for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++) {
+        const struct progress *progress = progress_of(p, peer);
+        if (view_has(view, peer->node) && progress->lease >= p->fence.since &&
+            oplog_includes(p->log, progress->received, oplog_committed(p->log)))
+            return true;
+    }
+    return false;
+}
+
 bool fence_lets_propose(const struct primary *p, const struct view *view)
 {
     return p->fence.standing.compared &&
-           (view->count > 1 || !fence_would_return(p) || MUTANT(outdated_home_stays_alone));
+           (!fence_would_return(p) || has_successor(p, view) || MUTANT(outdated_home_stays_alone));
 }
 
 bool fence_defers(const struct primary *p, const struct view *next)

@@ -20,8 +20,9 @@
  *        nothing: a node that was restored from the time when it was alone has its own registry.
  *   FC7  A fenced replica whose log has forked from an unfenced member's takes no part in the next
  *        view. Its clone earned its place, so a later stamp does not mean that it has more.
- *   FC8  A replica that a restart would find fenced proposes no view of itself alone, and stands in
- *        no election. After that restart no member could form the next view.
+ *   FC8  A replica that a restart would find fenced stands in no election, and proposes a view only
+ *        with another member that has shown since the fence that it has the committed records.
+ *        Otherwise no member could form the next view after that restart.
  *   FC9  A fenced replica's records beyond an unfenced member's are never committed. They may be
  *        of an earlier term, and later terms have granted leases without them.
  *   FC10 A proposal from before a fence does not end it, because the registry may have accepted it
@@ -50,6 +51,7 @@ struct view;
 struct fence {
     struct rm_standing standing;
     enum fence_cause cause;     /* of the last time */
+    uint64_t since;             /* the last time */
     uint64_t view_unread_since; /* FC12: when it was fenced; 0: it has read the view since */
     bool kept;                  /* a restart would find the replica fenced */
     uint64_t appointed_in;      /* the last view from one of the sources in FC3 */
