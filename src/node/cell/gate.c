@@ -11,39 +11,26 @@
 
 #define OWN_NAMES "system.pactfs." /* of attributes that PactFS makes up: core/fs/quota.h */
 
-static bool in_group(const struct gate_peer *peer, uint32_t gid)
+static bool lists(const struct gate_user *user, uint32_t gid)
 {
-    const struct gate_user *user = peer->user;
-    if (!user)
-        return gid == (uint32_t)peer->uid;
-    if (gid == user->gid)
-        return true;
     for (uint32_t i = 0; i < user->group_count; i++)
         if (user->groups[i] == gid)
             return true;
     return false;
 }
 
-static bool own_credentials(const struct gate_peer *peer, const struct fs_cred *cred)
-{
-    if ((int64_t)cred->uid != peer->uid || !in_group(peer, cred->gid))
-        return false;
-    for (uint32_t i = 0; i < cred->group_count; i++)
-        if (!in_group(peer, cred->groups[i]))
-            return false;
-    return true;
-}
-
-/* A3: it may choose among the user's groups, and nothing else. */
+/* A3. It may choose the group of new files, as newgrp does. It can leave out no group, because a
+ * mode or an ACL may give a group less than others. */
 static void as_the_user(const struct gate_peer *peer, struct fs_cred *cred)
 {
     const struct gate_user *user = peer->user;
-    if (!own_credentials(peer, cred))
-        *cred = (struct fs_cred){.uid = (uint32_t)peer->uid,
-                                 .gid = user ? user->gid : (uint32_t)peer->uid,
-                                 .groups = user ? user->groups : NULL,
-                                 .group_count = user ? user->group_count : 0};
-    cred->checked = cred->cap_fsetid = false;
+    const uint32_t primary = user ? user->gid : (uint32_t)peer->uid;
+    const bool chooses =
+        user && cred->uid == peer->uid && lists(user, cred->gid) && lists(user, primary);
+    *cred = (struct fs_cred){.uid = (uint32_t)peer->uid,
+                             .gid = chooses ? cred->gid : primary,
+                             .groups = user ? user->groups : NULL,
+                             .group_count = user ? user->group_count : 0};
 }
 
 /* A3: nothing that only a trusted kernel may say about times and set-id bits. */

@@ -14,7 +14,7 @@
  *       managers. A client whose kernel is trusted with its users may ask for a copy of a volume,
  *       too; whether there is one to be had is the contract's to say.
  *   A3  What a client that is bound to a user asks for is done as that user, whatever the client
- *       says, in groups that the cell knows the user to be in, and with permissions checked here:
+ *       says, with all groups that the cell has for the user, and with permissions checked here:
  *       its kernel is not trusted to have done so, nor with times and set-id bits. That
  *       includes the directories above an inode (core/replica/clients/paths.c).
  *   A4  Nobody but a node chooses inode numbers, makes a root directory or reclaims an inode.

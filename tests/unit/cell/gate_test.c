@@ -15,7 +15,7 @@
 #include "node/cell/gate.h"
 
 static const struct gate_user alice = {
-    .uid = 1000, .gid = 100, .group_count = 2, .groups = {20, 44}};
+    .uid = 1000, .gid = 100, .group_count = 3, .groups = {20, 44, 100}};
 static const struct gate_peer stranger = {.role = GATE_STRANGER};
 static const struct gate_peer node = {.role = GATE_NODE};
 static const struct gate_peer guest = {.role = GATE_GUEST};
@@ -100,7 +100,11 @@ static void own_user(void **state)
     message.request.op.cred.group_count = 2;
     assert_int_equal(gate_message(&bound, &message), GATE_PASS);
     assert_ptr_equal(message.request.op.cred.groups, alice.groups);
-    assert_int_equal(message.request.op.cred.group_count, 2);
+    assert_int_equal(message.request.op.cred.group_count, 3);
+    message = request(FS_MKDIR); /* a mount sends no supplementary groups */
+    assert_int_equal(gate_message(&bound, &message), GATE_PASS);
+    assert_ptr_equal(message.request.op.cred.groups, alice.groups);
+    assert_int_equal(message.request.op.cred.group_count, 3);
 }
 
 static void not_beyond(void **state)
