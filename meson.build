@@ -3,10 +3,15 @@ project('pactfs', 'c',
   version: '0.6.0',
   license: 'MIT',
   meson_version: '>=1.0',
-  default_options: ['c_std=gnu17', 'warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false'])
+  default_options: ['warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false'])
 
 cc = meson.get_compiler('c')
+oldest_compilers = {'gcc': '16', 'clang': '22'}
+if cc.get_id() not in oldest_compilers or cc.version().version_compare('<' + oldest_compilers[cc.get_id()])
+  error('PactFS needs GCC 16 or clang 22, and this compiler is @0@ @1@. Name another one: CC=gcc-16 make'.format(cc.get_id(), cc.version()))
+endif
 add_project_arguments(
+  '-std=gnu23', # Meson's c_std has this value only from 1.4 on
   '-D_GNU_SOURCE',
   cc.get_supported_arguments('-Wconversion', '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wvla',
     '-Wpointer-arith', '-Wundef', '-fno-strict-aliasing'),

@@ -22,7 +22,7 @@ libcore.a: $(objects)
 	rm -f $@
 	ar rcsD $@ $(sort $(objects))
 %.o: %.c
-	gcc -std=gnu17 -D_GNU_SOURCE $(OPTIMISE) -MMD -Isrc -Igen $(lua) -w -c -o $@ $<
+	gcc -std=gnu23 -D_GNU_SOURCE $(OPTIMISE) -MMD -Isrc -Igen $(lua) -w -c -o $@ $<
 -include $(objects:.o=.d)
 MAKEFILE
 }

@@ -11,7 +11,8 @@
 #include "core/base/assert.h"
 #include "core/base/mutants_byzantine.h"
 
-static const char pass_word[8] = "pactpass", ask_word[8] = "pactask", answer_word[8] = "pactansw";
+[[gnu::nonstring]] static const char pass_word[8] = "pactpass", ask_word[8] = "pactask",
+                                     answer_word[8] = "pactansw";
 
 #define HEAD (SIGN_KEY + 2 * SIGN_SIGNATURE)
 

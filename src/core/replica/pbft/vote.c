@@ -11,7 +11,7 @@
 #include "core/base/assert.h"
 #include "core/base/mutants_byzantine.h"
 
-static const char word[8] = "pactvote";
+[[gnu::nonstring]] static const char word[8] = "pactvote";
 
 #define STATEMENT (VOTE_BYTES - SIGN_SIGNATURE)
 #define TEXT      (8u + 16u + STATEMENT)
