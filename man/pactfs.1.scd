@@ -270,6 +270,39 @@ See _docs/operate/access.md_.
 	*--dry-run*
 		show what would happen, and change nothing
 
+## user
+
+Show and change the groups of bound clients. A client that joined with a code of pactfs invite *--client* *--uid* USER acts as that user, with the groups that the cell has recorded. Users and groups are names or numbers.
+See _docs/operate/access.md_.
+
+*pactfs user list*
+	List the users and their groups.
+
+*pactfs user show* _USER_
+	Show a user's groups.
+
+*pactfs user set* _USER_
+	Set a user's groups. The command returns when every running node enforces the change.
+
+	*--group* _GROUP_
+		the primary group
+	*--groups* _GROUP_,...
+		all supplementary groups
+	*--no-groups*
+		no supplementary group
+
+*pactfs user refresh* [_USER_]
+	Take a user's groups from a node's name service. It replaces what pactfs user set has set. A user whom the node cannot look up keeps the present groups, and the command fails.
+
+	*--all*
+		all users that the cell knows
+
+*pactfs user delete* _USER_
+	Delete a user's groups; the user's clients keep their certificates.
+
+	*--dry-run*
+		show what would happen, and change nothing
+
 ## key
 
 Add and revoke the keys that may use a bft volume.
@@ -1562,7 +1595,7 @@ See _docs/uses/kubernetes.md_.
 
 	*--client*
 		the machine may only mount volumes
-	*--uid* _N_
+	*--uid* _USER_
 		with *--client*: it may act as this user only
 	*--restricted*
 		with *--client*: it reaches only what pactfs grant gives it

@@ -23,6 +23,7 @@
 #include "cli/access/access.h"
 #include "cli/cli.h"
 #include "cli/costs.h"
+#include "cli/ids.h"
 #include "cli/labels.h"
 #include "cli/volume_migrate.h"
 #include "core/base/assert.h"
@@ -51,7 +52,6 @@
 #define GUESTS_DAYS   365u /* likewise, a code for guests */
 #define GUESTS_MOST   7300u
 #define DAY_MINUTES   1440u
-#define UID_MOST      4294967294u
 
 /* --- starting a node --- */
 
@@ -617,15 +617,15 @@ static bool invited_minutes(const struct arguments *arguments, enum node_role ro
 
 int command_invite(const struct arguments *arguments)
 {
-    uint64_t minutes = MINUTES, uid = 0;
+    uint64_t minutes = MINUTES;
+    uint32_t uid = 0;
+    const char *user = option_value(arguments, "--uid");
     const char *name = option_value(arguments, "--name");
     enum node_role role;
     if (!invited_role(arguments, &role) || !check_invitation(arguments, role) ||
-        !invited_minutes(arguments, role, &minutes) ||
-        !option_number(arguments, &(struct option_range){"--uid", 0, UID_MOST}, &uid))
+        !invited_minutes(arguments, role, &minutes) || (user && !id_parse(ID_USER, user, &uid)))
         return EXIT_USAGE;
-    json_t *request =
-        invite_request(role, minutes, option_given(arguments, "--uid") ? (json_int_t)uid : -1);
+    json_t *request = invite_request(role, minutes, user ? (json_int_t)uid : -1);
     bool valid = restrict_invitation(arguments, request);
     struct cell_home *home = valid ? cell_home_find(arguments, NULL) : NULL;
     if (!home) {
@@ -645,6 +645,8 @@ int command_invite(const struct arguments *arguments)
         return volume_print_code(arguments, answer);
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
+    if (json_get_string(answer, "warning"))
+        complain("warning: %s", answer_text(answer, "warning"));
     if (role == ROLE_GUEST)
         print_guests_code(answer);
     else

@@ -64,6 +64,7 @@ cli_sources += files(
   'lagging.c',
   'main.c',
   'paths_now.c',
+  'ids.c',
   'quota_place.c',
   'restore_snapshots.c',
   'restore_volume.c',

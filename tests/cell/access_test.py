@@ -137,7 +137,8 @@ class TwoNodes(Case):
                 self.assertNotRegex(web.run(*words, '--json', code=None).stdout, f'"other"|{uuid}', words)
             for command in ('doctor', 'web'):
                 self.refused(web, command)
-            for request in ('overview', 'history', 'figures', 'top', 'certificates', 'machine-list', 'grant-create', 'machine-label', 'group'):
+            for request in ('overview', 'history', 'figures', 'top', 'certificates', 'machine-list', 'grant-create', 'machine-label', 'user-list',
+                            'user-lookup', 'user-set', 'group'):
                 answer = web.execute([TOOL, 'call', web.home, 'client', admin.address, json.dumps({'request': request})], code=None).stdout
                 self.assertIn('PERM', answer, request)
 

@@ -11,7 +11,7 @@ from harness import site, until
 HARMLESS = """status top metrics log explain scrub mount sync clean checkpoint serve init invite join where agree txn apply
 run group token watch check sim record help doctor salvage demo""".split() + [
     'volume restore', 'node set', 'quota set', 'quota delete', 'snapshot set', 'records put', 'job move', 'demo kill', 'demo stop', 'demo cont',
-    'demo cut', 'demo slow', 'demo corrupt', 'demo heal', 'csi', 'machine set', 'grant set', 'kubernetes ready',
+    'demo cut', 'demo slow', 'demo corrupt', 'demo heal', 'csi', 'machine set', 'grant set', 'user set', 'user refresh', 'kubernetes ready',
     'kubernetes alive', 'standby rejoin', 'volume import', 'volume clients', 'volume locks']
 HARMLESS_VERBS = 'list show status get scan log wait key verify create add invite join label mount serve'.split()
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT
  *
- * access.h: pactfs grant and pactfs machine, the commands for restricted clients. The nodes' part
- * is node/cell/access/access.h.
+ * access.h: pactfs grant, machine and user, the commands for restricted and bound clients. The
+ * nodes' part is node/cell/access/access.h.
  */
 #ifndef PACTFS_CLI_ACCESS_H
 #define PACTFS_CLI_ACCESS_H
 
-#include "admin/admin.h"
+#include "admin/cell_client.h"
 
 int grant_create(const struct arguments *arguments);
 int grant_list(const struct arguments *arguments);
@@ -19,10 +19,18 @@ int machine_show(const struct arguments *arguments);
 int machine_set(const struct arguments *arguments);
 int machine_delete(const struct arguments *arguments);
 
+int user_list(const struct arguments *arguments, const struct cell_home *home);
+int user_show(const struct arguments *arguments, const struct cell_home *home);
+int user_set(const struct arguments *arguments, const struct cell_home *home);
+int user_refresh(const struct arguments *arguments, const struct cell_home *home);
+int user_delete(const struct arguments *arguments, const struct cell_home *home);
+
 /* For pactfs invite: makes the request one for a restricted client if --restricted is given. False
  * after saying what is wrong. */
 bool restrict_invitation(const struct arguments *arguments, json_t *request);
 
+/* Names the nodes that have not confirmed a change of rights. Returns an exit code. */
+int access_confirmed(const json_t *answer);
 /* Ends a command that has changed rights: prints the answer with --json, or its error, and names
  * the nodes that have not confirmed it. Consumes the answer, and returns the exit code. */
 int access_changed(const struct arguments *arguments, json_t *answer);

@@ -1,1 +1,1 @@
-cli_sources += files('changed.c', 'grant.c', 'lost_grant.c', 'machine.c')
+cli_sources += files('changed.c', 'grant.c', 'lost_grant.c', 'machine.c', 'user.c')

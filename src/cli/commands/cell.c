@@ -40,7 +40,7 @@ const struct verb cell_commands[] = {
          "Without --uid, the cell trusts the user IDs of a client's kernel.",
      .flags = FLAGS(
          FLAG("--client", NULL, "the machine may only mount volumes"),
-         FLAG("--uid", "N", "with --client: it may act as this user only"),
+         FLAG("--uid", "USER", "with --client: it may act as this user only"),
          FLAG("--restricted", NULL, "with --client: it reaches only what pactfs grant gives it"),
          REPEATED("--label", "LABEL=VALUE",
                   "with --restricted: a label of the machine, for grants"),

@@ -8,7 +8,7 @@
 #include "core/base/assert.h"
 
 extern const struct noun cell_noun, node_noun, invitation_noun, certificate_noun, ring_noun;
-extern const struct noun machine_noun, grant_noun, key_noun;
+extern const struct noun machine_noun, grant_noun, user_noun, key_noun;
 extern const struct noun volume_noun, contract_noun, quota_noun, mount_noun;
 extern const struct noun snapshot_noun, version_noun, trash_noun, backup_noun, standby_noun;
 extern const struct noun disk_noun, s3_noun, quarantine_noun;
@@ -16,14 +16,12 @@ extern const struct noun hoard_noun, conflict_noun, cache_noun, unsent_noun;
 extern const struct noun job_noun, records_noun, demo_noun, kubernetes_noun;
 
 const struct noun *const nouns[] = {
-    &cell_noun,     &node_noun,  &invitation_noun, &certificate_noun,
-    &machine_noun,  &grant_noun, &key_noun,        &volume_noun,
-    &contract_noun, &mount_noun, &quota_noun,      &snapshot_noun,
-    &version_noun,  &trash_noun, &backup_noun,     &standby_noun,
-    &disk_noun,     &s3_noun,    &quarantine_noun, &hoard_noun,
-    &conflict_noun, &cache_noun, &unsent_noun,     &job_noun,
-    &records_noun,  &ring_noun,  &demo_noun,       &kubernetes_noun,
-    NULL, /* the end */
+    &cell_noun,    &node_noun,     &invitation_noun, &certificate_noun, &machine_noun,
+    &grant_noun,   &user_noun,     &key_noun,        &volume_noun,      &contract_noun,
+    &mount_noun,   &quota_noun,    &snapshot_noun,   &version_noun,     &trash_noun,
+    &backup_noun,  &standby_noun,  &disk_noun,       &s3_noun,          &quarantine_noun,
+    &hoard_noun,   &conflict_noun, &cache_noun,      &unsent_noun,      &job_noun,
+    &records_noun, &ring_noun,     &demo_noun,       &kubernetes_noun,  NULL, /* the end */
 };
 
 extern const struct verb process_commands[], mount_commands[], monitoring_commands[];
@@ -54,8 +52,8 @@ const char *const daily_commands[] = {"status",
 const struct topic topics[] = {
     {"Start", "demo init invite join explain help"},
     {"Operate", "cell node leave invitation certificate volume contract mount handover unsent disk "
-                "machine grant quota snapshot version trash web metrics log backup standby scrub "
-                "clean quarantine salvage serve sync checkpoint"},
+                "machine grant user quota snapshot version trash web metrics log backup standby "
+                "scrub clean quarantine salvage serve sync checkpoint"},
     {"Uses", "kubernetes csi records"},
     {"Advanced", "s3 watch cache hoard conflict apply token where ring txn key agree job run "
                  "group"},

@@ -26,6 +26,7 @@ cli_sources += files(
   'ring.c',
   's3.c',
   'snapshot.c',
+  'user.c',
   'version.c',
   'volume.c',
 )

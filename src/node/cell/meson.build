@@ -7,7 +7,7 @@ cell_lib = static_library('pactfs_cell', 'machines/address.c', 'machines/announc
   'labels/labels.c', 'labels/ldap.c', 'ring/member.c', 'ring/membership.c', 'ring/serve.c', 'volumes/trusted.c', 'volumes/volume_requests.c', where_sources,
   'chunks/disks.c', 'chunks/drain.c', 'chunks/label.c', 'chunks/report.c', 'chunks/scrub.c',
   'chunks/returning.c',
-  'access/change.c', 'access/grants.c', 'access/machines.c', 'access/table.c',
+  'access/change.c', 'access/grants.c', 'access/machines.c', 'access/table.c', 'access/users.c',
   'health/disk_use.c', 'health/evidence.c', 'health/home_disk.c', 'health/vitals.c',
   'migration/clearance.c', 'migration/import.c', 'migration/intercept.c', 'migration/origin.c', 'volumes/blockers.c',
   'volumes/eviction.c', 'volumes/roster.c', 'volumes/usage.c', 'volumes/usage_here.c', 'waits.c', 'migration/waits.c',

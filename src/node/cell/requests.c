@@ -169,7 +169,7 @@ static const struct row rows[] = {
        NEEDS(TEXT, "original")}},
      GATE_NODE, AT_ONCE, request_clone_found},
 
-    /* Restricted clients and their grants: see access/. "grant" is an ID. */
+    /* Restricted clients, their grants, and users: see access/. "grant" is an ID. */
     {{"grant-create", REQUEST_REPEATABLE,
       {NEEDS(TEXT, "volume"), MAY(TEXT, "directory"), MAY(TEXT, "machine"), MAY(TEXT, "where"),
        MAY(FLAG, "read_only"), MAY(FLAG, "root_squash")}},
@@ -188,6 +188,17 @@ static const struct row rows[] = {
      GATE_ADMINISTRATOR, COMMAND, request_machine_label},
     {{"machine-delete", REQUEST_DRY_RUN, {NEEDS(TEXT, "machine")}},
      GATE_ADMINISTRATOR, COMMAND, request_machine_delete},
+    {{"user-list", REQUEST_REPEATABLE, {MAY(NUMBER, "from")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_user_list},
+    {{"user-show", REQUEST_REPEATABLE, {NEEDS(NUMBER, "uid")}},
+     GATE_ADMINISTRATOR, AFTER_REGISTRY, request_user_show},
+    {{"user-lookup", REQUEST_REPEATABLE, {NEEDS(NUMBER, "uid")}},
+     GATE_ADMINISTRATOR, AT_ONCE, request_user_lookup},
+    {{"user-set", REQUEST_REPEATABLE,
+      {NEEDS(NUMBER, "uid"), MAY(NUMBER, "gid"), MAY(LIST, "groups")}},
+     GATE_ADMINISTRATOR, COMMAND, request_user_set},
+    {{"user-delete", REQUEST_DRY_RUN, {NEEDS(NUMBER, "uid")}},
+     GATE_ADMINISTRATOR, COMMAND, request_user_delete},
     {{"access-await", REQUEST_REPEATABLE, {NEEDS(NUMBER, "revision")}},
      GATE_NODE, AT_ONCE, request_access_await},
 

@@ -68,6 +68,16 @@ void request_grant_list(struct ask *ask);
 void request_grant_set(struct ask *ask);
 void request_grant_delete(struct ask *ask);
 
+/* --- users.c: the groups of bound clients (../machines/users.h) --- */
+
+/* A user in an answer is {"uid", "gid", "groups"}, the groups without the primary one. */
+void request_user_list(struct ask *ask);
+void request_user_show(struct ask *ask);
+/* Answers with what this node's name service says, and changes nothing. */
+void request_user_lookup(struct ask *ask);
+void request_user_set(struct ask *ask);
+void request_user_delete(struct ask *ask);
+
 /* --- change.c --- */
 
 /* Answers when this node enforces the change with that "revision", and has saved it. */

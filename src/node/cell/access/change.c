@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT
  *
- * change.c: one change of machines or grants, from the registry to every node.
+ * change.c: one change of machines, grants or users, from the registry to every node.
  *
  * Invariants
  *   AH1  Each change expects and rewrites ACCESS_CHANGED_KEY, so it rests on all earlier ones.

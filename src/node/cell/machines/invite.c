@@ -39,9 +39,48 @@ struct inviting {
     struct record_invite record;
     uint8_t secret[INVITATION_SECRET];
     struct gate_user user;
-    uint64_t id; /* by which it can be revoked (invitations.h) */
-    bool volume; /* it lets a volume in, and no machine */
+    enum err lookup;            /* of that user */
+    struct store_error why;     /* the lookup has failed */
+    struct store_error warning; /* the client will have other groups than expected; or "" */
+    uint64_t id;                /* by which it can be revoked (invitations.h) */
+    bool volume;                /* it lets a volume in, and no machine */
 };
+
+static bool same_groups(const struct gate_user *found, const struct gate_user *recorded)
+{
+    struct gate_user sorted = {};
+    user_add_group(&sorted, recorded->gid);
+    for (uint32_t i = 0; i < recorded->group_count; i++)
+        user_add_group(&sorted, recorded->groups[i]);
+    return found->gid == recorded->gid && found->group_count == sorted.group_count &&
+           memcmp(found->groups, sorted.groups, sizeof sorted.groups) == 0;
+}
+
+/* Working clients depend on an existing record, so an invitation only creates a missing one. */
+static void record_user(struct inviting *inviting)
+{
+    const uint32_t uid = inviting->user.uid;
+    const struct gate_user *recorded = user_of(inviting->edit.cell, uid);
+    struct store_error *warning = &inviting->warning;
+    warning->text[0] = 0;
+    if (recorded) {
+        if (inviting->lookup == OK && !same_groups(&inviting->user, recorded))
+            err_say(warning, ERR_EXIST,
+                    "The user %u keeps the recorded groups, which differ from those on this node. "
+                    "To replace them: pactfs user refresh %u",
+                    uid, uid);
+    } else if (inviting->lookup != OK && inviting->lookup != ERR_LIMIT) {
+        err_say(warning, inviting->lookup,
+                "The client will have only the group %u, because %s. To give it more: pactfs user "
+                "set %u --groups GROUPS",
+                uid, inviting->why.text, uid);
+    } else if (user_put(&inviting->edit, &inviting->user, warning) == OK && inviting->lookup) {
+        err_say(warning, inviting->lookup,
+                "The client will lack some groups, because %s. Choose them with: pactfs user set "
+                "%u --groups GROUPS",
+                inviting->why.text, uid);
+    }
+}
 
 static enum err invite_make(struct edit *edit)
 {
@@ -57,11 +96,8 @@ static enum err invite_make(struct edit *edit)
     if (inviting->record.role == ROLE_GUEST)
         guest_note(edit, inviting->id, inviting->record.name, inviting->record.expires / 1000000000,
                    true);
-    if (inviting->record.uid >= 0) {
-        char *text = user_text(&inviting->user);
-        edit_put_text(edit, record_key_number(key, "user", (uint64_t)inviting->record.uid), text);
-        free(text);
-    }
+    if (inviting->record.uid >= 0)
+        record_user(inviting);
     return OK;
 }
 
@@ -103,6 +139,8 @@ static void invited(struct edit *edit, enum err err)
         json_object_set_new(answer, "reusable", json_boolean(inviting->record.reusable));
         if (inviting->record.role == ROLE_GUEST)
             json_object_set_new(answer, "serial", json_string(serial));
+        if (inviting->warning.text[0])
+            json_object_set_new(answer, "warning", json_string(inviting->warning.text));
         ask_finish(inviting->ask, answer);
     }
     free(inviting);
@@ -112,7 +150,8 @@ static void invited(struct edit *edit, enum err err)
 static void look_up(struct env_job *job)
 {
     struct inviting *inviting = OWNER(job, struct inviting, job);
-    user_look_up((uint32_t)inviting->record.uid, &inviting->user);
+    inviting->lookup =
+        user_look_up((uint32_t)inviting->record.uid, &inviting->user, &inviting->why);
 }
 
 static void looked_up(struct env_job *job)

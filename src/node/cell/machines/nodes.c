@@ -214,7 +214,7 @@ void nodes_begin(struct cell *cell)
             transport_place(cell->transport, known->number, known->address);
     }
     local_copy_restore(cell, "node/", restore_node, cell);
-    local_copy_restore(cell, "user/", take_user, cell);
+    local_copy_restore(cell, USER_KEYS, take_user, cell);
     cell_watch(cell, (struct registry_watch){.prefix = "node/", .caught_up = nodes_caught_up});
-    cell_watch(cell, (struct registry_watch){.prefix = "user/", .changed = user_changed});
+    cell_watch(cell, (struct registry_watch){.prefix = USER_KEYS, .changed = user_changed});
 }

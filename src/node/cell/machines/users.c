@@ -9,26 +9,56 @@
 #include <pwd.h>
 
 #include "core/base/assert.h"
+#include "node/cell/cell_private.h"
 
-#define ENTRY_MAX 65536u
+#define ENTRY_MAX  65536u
+#define GROUPS_MAX 65536 /* of Linux */
 
-void user_look_up(uint32_t uid, struct gate_user *out)
+bool user_add_group(struct gate_user *user, uint32_t gid)
+{
+    uint32_t at = 0;
+    while (at < user->group_count && user->groups[at] < gid)
+        at++;
+    if (at < user->group_count && user->groups[at] == gid)
+        return true;
+    if (user->group_count == GATE_GROUPS_MAX)
+        return false;
+    memmove(&user->groups[at + 1], &user->groups[at], (user->group_count++ - at) * sizeof gid);
+    user->groups[at] = gid;
+    return true;
+}
+
+static enum err look_up_groups(const char *name, struct gate_user *out, struct store_error *why)
+{
+    gid_t *groups = allocated(calloc(GROUPS_MAX, sizeof *groups));
+    int count = GROUPS_MAX;
+    bool fits = getgrouplist(name, out->gid, groups, &count) >= 0 && user_add_group(out, out->gid);
+    for (int i = 0; i < count && fits; i++)
+        fits = user_add_group(out, groups[i]);
+    free(groups);
+    return fits ? OK
+                : err_say(why, ERR_LIMIT, "the user %u has more than the %u groups that fit",
+                          out->uid, GATE_GROUPS_MAX);
+}
+
+enum err user_look_up(uint32_t uid, struct gate_user *out, struct store_error *why)
 {
     struct passwd entry, *found = NULL;
     char *text = allocated(malloc(ENTRY_MAX));
-    gid_t groups[GATE_GROUPS_MAX];
-    int count = GATE_GROUPS_MAX;
-    *out = (struct gate_user){.uid = uid, .gid = uid};
-    if (getpwuid_r(uid, &entry, text, ENTRY_MAX, &found) == 0 && found) {
-        out->gid = found->pw_gid;
-        getgrouplist(found->pw_name, found->pw_gid, groups, &count);
-        for (int i = 0; i < count && i < (int)GATE_GROUPS_MAX; i++)
-            out->groups[out->group_count++] = groups[i];
-    }
+    const int error = getpwuid_r(uid, &entry, text, ENTRY_MAX, &found);
+    enum err err;
+    *out = (struct gate_user){.uid = uid, .gid = found ? found->pw_gid : uid};
+    if (found)
+        err = look_up_groups(found->pw_name, out, why);
+    else if (error)
+        err = err_say(why, ERR_IO, "the lookup of the user %u failed (%s)", uid, strerror(error));
+    else
+        err = err_say(why, ERR_NOENT, "the name service does not know the user %u", uid);
     free(text);
+    return err;
 }
 
-char *user_text(const struct gate_user *user)
+static char *user_text(const struct gate_user *user)
 {
     json_t *groups = json_array();
     for (uint32_t i = 0; i < user->group_count; i++)
@@ -37,6 +67,21 @@ char *user_text(const struct gate_user *user)
     char *text = allocated(json_dumps(json, JSON_COMPACT));
     json_decref(json);
     return text;
+}
+
+enum err user_put(struct edit *edit, const struct gate_user *user, struct store_error *why)
+{
+    char key[REGISTRY_KEY_MAX + 1];
+    if (!edit_read(edit, record_key_number(key, "user", user->uid))->revision &&
+        catalog_keys(edit->cell->catalog, USER_KEYS).count >= CELL_USERS_MAX)
+        return err_say(why, ERR_LIMIT,
+                       "The cell has %u users, which is the limit. Make room with pactfs user "
+                       "delete.",
+                       CELL_USERS_MAX);
+    char *text = user_text(user);
+    edit_put_text(edit, key, text);
+    free(text);
+    return OK;
 }
 
 static bool is_id(const json_t *value)
