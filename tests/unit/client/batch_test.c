@@ -313,6 +313,11 @@ static void a_failure_refuses_only_what_follows(void **state)
     manager_pass(&scripted, 50 * MS);
     assert_int_equal(reply_to(&batch[0], 0), OK);
     assert_int_equal(reply_to(&batch[1], 0), ERR_EXIST);
+    manager_give(&scripted, AGENT, /* J11 of replica/clients/write_back.c */
+                 &(struct message){.kind = MESSAGE_RENEW,
+                                   .session = scripted.session,
+                                   .renew.behind = {.able = true, .first = 3, .sequence = 3}});
+    manager_pass(&scripted, 10 * MS);
     assert_int_equal(reply_to(&batch[2], 0), ERR_LOCK_LOST);
 }
 

@@ -60,6 +60,29 @@ static struct asked list_of_other(uint64_t serial)
         .serial = serial, .other = true, .op = {.code = FS_GETATTR, .ino = FS_ROOT_INO}};
 }
 
+/* J11 */
+static void failed_change_keeps_its_turn_until_its_client_knows(void **state)
+{
+    struct manager *m = *state;
+    const struct asked failing = mkdir_behind(2, "a", 1);
+    const struct asked look = {.serial = 1,
+                               .op = {.code = FS_GETATTR, .ino = FS_ROOT_INO},
+                               .behind = {.able = true, .first = 1, .after = 1}};
+    struct message renew = {.kind = MESSAGE_RENEW,
+                            .renew.behind = {.able = true, .first = 2, .sequence = 1}};
+    struct message reply;
+    be_ahead(m);
+    assert_int_equal(manager_do(m, &failing, NULL), ERR_EXIST);
+    manager_ask(m, &failing); /* as if the reply were lost */
+    manager_ask(m, &look);
+    manager_pass(m, HEARTBEAT);
+    assert_false(manager_reply(m, &look, &reply));
+    renew.session = m->session;
+    manager_give(m, AGENT, &renew);
+    manager_pass(m, 10 * MS);
+    assert_true(manager_reply(m, &look, &reply));
+}
+
 static void reader_waits_for_who_is_ahead(void **state)
 {
     struct manager *m = *state;
@@ -154,6 +177,7 @@ int turns_run(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(reader_waits_for_who_is_ahead),
+        TEST(failed_change_keeps_its_turn_until_its_client_knows),
         TEST(made_in_their_turn),
         TEST(given_up_before_its_turn),
         TEST(new_reign_waits_for_who_was_ahead),

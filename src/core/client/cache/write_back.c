@@ -598,6 +598,9 @@ static void owed_done(struct request *request)
     if (remote->journal.last_locked)
         delegations_followed(remote);
     unlocks_followed(remote, sequence, err);
+    if (err != OK && remote->session && remote->given_up == OK &&
+        remote->route.ops == &route_primary)
+        session_use(remote, remote_now(remote)); /* J11: the primary waits to hear that */
 }
 
 enum err write_back_error(struct remote *remote, const struct request *sync)

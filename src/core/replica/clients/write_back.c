@@ -36,6 +36,9 @@
  *   J9  No two sessions are lent the same inode number.
  *   J10 An exclusive lease becomes shared when its client has released the last request that used
  *       it (core/client/cache/idle_leases.h).
+ *   J11 An answered change that has failed keeps its turn until its client says that it knows.
+ *       Until then the client would send it to the next primary, which may make it. So nobody is
+ *       shown that it is absent.
  */
 #include <inttypes.h>
 
@@ -307,6 +310,8 @@ void write_back_failed(struct session *session, const struct call *call, enum er
     if (err == OK || call->first <= w->failed)
         return;
     w->failed = call->sequence;
+    if (call->kind == CALL_LEADER)
+        w->keeps_turn = call->sequence;
     /* An error such as EXIST would be a false answer to a later call, unless a hoard repeats it. */
     const bool explains_all = err == ERR_NOSPC || err == ERR_DQUOT || call->request.op.life;
     w->failed_err = explains_all ? err : ERR_LOCK_LOST;
@@ -314,7 +319,8 @@ void write_back_failed(struct session *session, const struct call *call, enum er
 
 void write_back_done(struct clients *c, struct session *session, uint64_t sequence)
 {
-    if (!sequence || sequence < session->write_back.turn)
+    if (!sequence || sequence < session->write_back.turn ||
+        sequence == session->write_back.keeps_turn)
         return;
     session->write_back.turn = sequence + 1;
     session->write_back.progressed = now_ns(c);

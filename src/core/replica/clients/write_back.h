@@ -39,6 +39,7 @@ struct write_back {
     struct ino_range loan; /* J9: the numbers that it may give to inodes, in all its life */
     uint64_t failed;       /* J7: of a change that could not be made */
     enum err failed_err;
+    uint64_t keeps_turn;  /* J11: the last change that has done so */
     bool owes;            /* it has said that some of its changes are not answered yet */
     bool more_follow;     /* its last request was `followed`: batch.h */
     uint64_t flushed;     /* what it had answered before this recall is made: barrier.c */
