@@ -43,7 +43,8 @@ void cluster_note_proposal(struct cluster_node *node)
         return;
     rm_status(node->base.manager, &status);
     node->torn = !status.whole;
-    if (status.proposed.number)
+    /* A paused original must not hide the later proposal of its clone. */
+    if (status.proposed.number > (node->in_accident ? node->proposed.number : 0))
         node->proposed = status.proposed;
 }
 
