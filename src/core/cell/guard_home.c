@@ -127,7 +127,6 @@ static struct rm_status status_of(const struct guard_facts *facts)
     return status;
 }
 
-/* A primary's fence is not kept: fence.h, FC4. */
 static bool hear_standing(struct incarnation_user *user, const struct rm_standing *standing,
                           enum fence_cause cause)
 {
@@ -142,7 +141,7 @@ static bool hear_standing(struct incarnation_user *user, const struct rm_standin
     struct rm_status status = status_of(&facts);
     guard->seen_last = status.last;
     guard->seen_view = status.view.number;
-    if (status.leads)
+    if (status.leads && status.fenced == FENCE_NONE) /* fence.h, FC4 */
         return true;
     if (guard->face.fenced == FENCE_NONE) /* also if the disk refuses it */
         guard->face.fenced = cause;

@@ -373,7 +373,7 @@ enum err record_decode_invite(struct bytes value, struct record_invite *out)
 
 /* --- views --- */
 
-struct bytes record_encode_view(const struct view *view, struct arena *arena)
+struct bytes record_encode_proposal(const struct view *view, uint64_t token, struct arena *arena)
 {
     Pactfs__ViewRecord m = PACTFS__VIEW_RECORD__INIT;
     INVARIANT(members_sound(view));
@@ -382,7 +382,13 @@ struct bytes record_encode_view(const struct view *view, struct arena *arena)
     m.n_members = view->count;
     m.members = (uint32_t *)(uintptr_t)view->members;
     m.lapse = view->lapse;
+    m.token = token;
     return packed(&m.base, arena);
+}
+
+struct bytes record_encode_view(const struct view *view, struct arena *arena)
+{
+    return record_encode_proposal(view, 0, arena);
 }
 
 static bool view_of(const Pactfs__ViewRecord *m, struct view *out)
@@ -398,16 +404,23 @@ static bool view_of(const Pactfs__ViewRecord *m, struct view *out)
     return members_sound(out);
 }
 
-enum err record_decode_view(struct bytes value, struct view *out)
+enum err record_decode_proposal(struct bytes value, struct view *out, uint64_t *token)
 {
     struct arena arena;
     struct view view = {0};
     arena_init(&arena);
     const Pactfs__ViewRecord *m = unpacked(&pactfs__view_record__descriptor, value, &arena);
     bool sound = m && view_of(m, &view);
+    *token = sound ? m->token : 0;
     arena_free(&arena);
     if (!sound)
         return ERR_DECODE;
     *out = view;
     return OK;
+}
+
+enum err record_decode_view(struct bytes value, struct view *out)
+{
+    uint64_t token;
+    return record_decode_proposal(value, out, &token);
 }

@@ -113,7 +113,7 @@ struct rm_status {
     bool writes;                /* `least` members are there */
     struct stamp committed, last, durable; /* durable: on the disk here */
     bool whole;                            /* the store is the volume as it was at `last` */
-    enum fence_cause fenced;               /* and it does not lead */
+    enum fence_cause fenced;               /* FC4 of primary_backup/fence.h */
     bool doubts_view;                      /* it waits for all members: guarded.h */
     bool limits;                           /* somebody has one (fs/quota.h); only who leads knows */
     uint64_t view_changes, requests, repeated, refused, ignored; /* since start */

@@ -125,6 +125,21 @@ static void primary_restarts_without_the_fence(void **state)
     assert_true(takes_over(m));
 }
 
+/* FC4 */
+static void primary_keeps_the_fence_until_it_has_read_the_view(void **state)
+{
+    struct manager *m = *state;
+    manager_incarnation(m, FENCE_NONE);
+    m->away = true;
+    manager_incarnation(m, FENCE_CLONE);
+    manager_pass(m, HEARTBEAT);
+    assert_int_equal(primary_role(m->manager), ROLE_PRIMARY);
+    assert_int_equal(m->guard.face.fenced, FENCE_CLONE);
+    m->away = false;
+    manager_pass(m, FAILOVER);
+    assert_int_equal(m->guard.face.fenced, FENCE_NONE);
+}
+
 /* FC1 */
 static void late_watch_lets_no_proposal_through(void **state)
 {
@@ -336,6 +351,7 @@ int fence_run(void)
         TEST(fenced_backup_takes_over_with_a_member),
         TEST(restart_does_not_lift_the_fence),
         TEST(primary_restarts_without_the_fence),
+        TEST(primary_keeps_the_fence_until_it_has_read_the_view),
         TEST(late_watch_lets_no_proposal_through),
         TEST(own_incarnations_fence_nothing),
         TEST(fenced_replicas_form_no_view_together),

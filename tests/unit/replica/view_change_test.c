@@ -146,6 +146,43 @@ static void fenced_member_gives_no_records_of_an_earlier_term(void **state)
     assert_int_equal(manager_got(m, 2, MESSAGE_FLUSHED)->err, ERR_FORKED);
 }
 
+/* FC9 */
+static void fenced_member_gives_no_records_within_a_lease(void **state)
+{
+    struct manager *m = *state;
+    const struct asked change = make_directory();
+    struct message flush = {.kind = MESSAGE_FLUSH,
+                            .flush = {.forgot = true, .last = store_last_stamp(m->store)}};
+    assert_int_equal(manager_do(m, &change, NULL), OK);
+    become_fenced_backup(m);
+    manager_forget(m);
+    manager_give(m, 2, &flush);
+    assert_null(manager_got(m, 2, MESSAGE_RECORD));
+    assert_null(manager_got(m, 2, MESSAGE_FLUSHED));
+}
+
+/* FC9. Its clone was the primary, and has granted leases without the last record. */
+static void fenced_candidate_commits_its_records_after_the_leases(void **state)
+{
+    struct manager *m = *state;
+    const struct asked change = make_directory();
+    struct message flushed = {.kind = MESSAGE_FLUSHED,
+                              .flush = {.gapless = true, .last = store_last_stamp(m->store)}};
+    m->alive[2] = false;
+    manager_ask(m, &change);
+    manager_pass(m, HEARTBEAT);
+    m->has_clone = true;
+    manager_incarnation(m, FENCE_CLONE);
+    manager_view(m, m->view.number + 1, SELF, BOTH);
+    manager_give(m, 2, &flushed);
+    manager_pass(m, 2 * HEARTBEAT);
+    assert_int_equal(primary_role(m->manager), ROLE_CANDIDATE);
+    manager_pass(m, FAILOVER / 2);
+    manager_give(m, 2, &flushed);
+    manager_pass(m, HEARTBEAT);
+    assert_int_equal(primary_role(m->manager), ROLE_PRIMARY);
+}
+
 static void answer_flush(struct manager *m, uint64_t life)
 {
     manager_give(
@@ -215,9 +252,23 @@ static void equal_view_of_a_clone_is_not_its_own(void **state)
     manager_pass(m, FAILOVER / 2);
     assert_int_equal(m->proposed.number, m->view.number + 1);
     manager_view(m, m->proposed.number, SELF, 1u << SELF);
-    assert_int_equal(primary_role(m->manager), ROLE_PRIMARY);
-    manager_incarnation(m, FENCE_CLONE);
     assert_int_not_equal(primary_role(m->manager), ROLE_PRIMARY);
+}
+
+/* FC11 */
+static void equal_view_from_a_member_awaits_the_registry(void **state)
+{
+    struct manager *m = *state;
+    struct rm_status status;
+    m->holds = true;
+    manager_give(m, 2, &(struct message){.kind = MESSAGE_RESIGN});
+    manager_pass(m, FAILOVER / 2);
+    assert_int_equal(m->proposed.number, m->view.number + 1);
+    manager_give(m, 2, &(struct message){.kind = MESSAGE_MOVED, .moved.view = m->proposed});
+    rm_status(m->manager, &status);
+    assert_int_equal(status.view.number, m->view.number);
+    manager_view(m, m->proposed.number, SELF, 1u << SELF);
+    assert_int_equal(primary_role(m->manager), ROLE_PRIMARY);
 }
 
 /* I6 of clients/session.c */
@@ -464,6 +515,9 @@ int view_change_run(void)
         TEST(fenced_backup_waits_out_the_lease_of_its_clone),
         TEST(fenced_candidate_waits_out_the_lease_of_its_clone),
         TEST(equal_view_of_a_clone_is_not_its_own),
+        TEST(equal_view_from_a_member_awaits_the_registry),
+        TEST(fenced_member_gives_no_records_within_a_lease),
+        TEST(fenced_candidate_commits_its_records_after_the_leases),
         TEST(failure_waits_for_a_record_of_its_term),
         TEST(proposal_from_before_a_fence_does_not_end_it),
         TEST(hand_over_waits_for_inherited_leases),

@@ -221,6 +221,8 @@ void candidate_flushed(struct primary *p, uint32_t from, const struct message *m
         stand_back(p, "this replica's records are of another history than those of the view");
         return;
     }
+    if (fence_awaits_leases(p, &m->flush))
+        return;
     const bool lacks = may_continue(p, flush_position(&m->flush), oplog_last(p->log));
     const bool supplies =
         m->flush.gapless && (from != p->group.view.primary || MUTANT(candidate_holds_primary));
@@ -277,7 +279,7 @@ void candidate_flush(struct primary *p, uint32_t from, const struct message *m)
         send_message(&p->group, from, &refusal);
         return;
     }
-    if (!supports(p, from, m))
+    if (!supports(p, from, m) || fence_awaits_leases(p, &m->flush))
         return;
     /* VC4: it has forgotten what cannot be sent from here, so this replica does not wait for it. */
     if (m->flush.forgot && !p->durability.forgot && !window_find(p, theirs, &next))

@@ -37,12 +37,17 @@ static bool is_on_disk(const struct primary *p, struct log_pos pos)
     return oplog_compare(p->log, p->durable, pos) != TIMELINE_ANCESTOR;
 }
 
+bool fence_binds(const struct primary *p)
+{
+    return p->durability.fenced && (!is_primary(p) || p->fence.view_unread_since);
+}
+
 void fence_keep(struct primary *p)
 {
     struct fence *fence = &p->fence;
-    /* A primary that stops has seen no view of the clone, and a rescue stops the replica. */
-    bool needed = fence->kept ? p->durability.fenced || !is_on_disk(p, fence->caught_up)
-                              : p->durability.fenced && !is_primary(p) && !p->group.stopping;
+    /* An exempt primary that stops stays exempt, and a rescue stops the replica. */
+    bool needed = fence->kept ? fence_binds(p) || !is_on_disk(p, fence->caught_up)
+                              : fence_binds(p) && !p->group.stopping;
     INVARIANT(!needed || fence->cause != FENCE_NONE);
     if (needed != fence->kept &&
         p->group.guard->keep_fenced(p->group.guard, needed ? fence->cause : FENCE_NONE))
@@ -102,11 +107,23 @@ bool fence_excludes(const struct primary *p, const struct message_flush *flush)
            oplog_compare(p->log, flush_position(flush), oplog_last(p->log)) == TIMELINE_FORKED;
 }
 
+/* FC9 */
+static bool has_suspect_records(const struct primary *p, const struct message_flush *flush)
+{
+    return p->durability.fenced && log_pos_outranks(oplog_last(p->log), flush_position(flush)) &&
+           !MUTANT(fenced_supplies_records);
+}
+
 bool fence_withholds(const struct primary *p, const struct message_flush *flush)
 {
-    return p->durability.fenced && !flush->forgot &&
-           log_pos_outranks(oplog_last(p->log), flush_position(flush)) &&
-           !MUTANT(fenced_supplies_records);
+    return has_suspect_records(p, flush) && !flush->forgot;
+}
+
+/* Every lease of this view rests on an answer of this replica or of its clone. */
+bool fence_awaits_leases(const struct primary *p, const struct message_flush *flush)
+{
+    return has_suspect_records(p, flush) &&
+           now_ns(p) - as_follower(p)->heard < lease_bounds_of(&p->contract).of_other_history;
 }
 
 bool fence_admits_primary(const struct primary *p, uint64_t view)

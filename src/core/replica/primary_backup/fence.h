@@ -11,8 +11,9 @@
  *   FC3  A view that names this node as the primary may be its clone's. Unless the replica proposed
  *        it, it serves there only if it is not the primary yet, and has the view from the former
  *        primary or from the watch, and only until it is fenced. Otherwise it acts as if restarted.
- *   FC4  A fenced replica that is not the primary stays fenced across restarts, until its disk has
- *        the records with which it caught up, or a rescue gives up the others.
+ *   FC4  A fenced replica stays fenced across restarts, until its disk has the records with which
+ *        it caught up, or a rescue gives up the others. A primary is exempt once the registry has
+ *        shown that its view still stands: then the clone has acknowledged nothing.
  *   FC5  A candidate that is not current leaves no member out while its node has not verified the
  *        registry, whose view may be an old one. That wait is bounded, because a member of the
  *        registry can work although its node is paused.
@@ -23,12 +24,14 @@
  *   FC8  A replica that a restart would find fenced stands in no election, and proposes a view only
  *        with another member that has shown since the fence that it has the committed records.
  *        Otherwise no member could form the next view after that restart.
- *   FC9  A fenced replica's records beyond an unfenced member's are never committed. They may be
- *        of an earlier term, and later terms have granted leases without them.
+ *   FC9  A fenced replica gives an unfenced member no records beyond that one's log. They may be
+ *        of an earlier term, and later terms have granted leases without them. If that member has
+ *        forgotten records, or the fenced replica is the candidate, they may be needed. Then they
+ *        wait until those leases have ended.
  *   FC10 A proposal from before a fence does not end it, because the registry may have accepted it
  *        before the clone ran. A primary with such a proposal acts as if restarted.
- *   FC11 A view counts as the replica's own under FC3 only if the registry has answered so. Its
- *        clone may have proposed an equal one.
+ *   FC11 A view is the replica's own only if the registry has it with the token that the replica
+ *        drew for its proposal. Its clone may have proposed an equal one.
  *   FC12 A replica that is fenced ignores its primary until it has read the view from the registry.
  *        Its clone may have deposed that primary, whose word must then not end the fence.
  *   FC13 A clone may have granted leases in a view of FC3. The replica waits for those, unless the
@@ -63,6 +66,8 @@ struct fence {
 void fence_begin(struct primary *p);
 /* As rm_ops.stands. */
 void fence_stands(struct primary *p, enum fence_cause cause);
+/* FC4: is it fenced, and not exempt? */
+bool fence_binds(const struct primary *p);
 /* FC4. A write that fails is repeated at the next call. */
 void fence_keep(struct primary *p);
 /* The replica has caught up. Its home may now take a new incarnation. */
@@ -73,6 +78,8 @@ bool fence_would_return(const struct primary *p);
 bool fence_admits_primary(const struct primary *p, uint64_t view);
 /* FC9: would this FLUSH get records from here that it must not have? */
 bool fence_withholds(const struct primary *p, const struct message_flush *flush);
+/* FC9: is it too early for a view with the sender of this FLUSH or FLUSHED? */
+bool fence_awaits_leases(const struct primary *p, const struct message_flush *flush);
 /* FC1, FC8 */
 bool fence_lets_propose(const struct primary *p, const struct view *view);
 /* FC5. True: the candidate must not propose `next` yet. */

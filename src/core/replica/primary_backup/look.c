@@ -79,7 +79,7 @@ void primary_status(const struct replica_manager *rm, struct rm_status *out)
     out->serves = p->agreement->serves(p);
     out->writes = out->serves && p->group.view.count >= p->contract.least;
     out->whole = p->group.whole && !p->broken;
-    out->fenced = p->durability.fenced && !out->leads ? p->fence.cause : FENCE_NONE;
+    out->fenced = fence_binds(p) ? p->fence.cause : FENCE_NONE;
     out->doubts_view = p->durability.doubts;
     out->limits = out->leads && replica_has_limits(p->replica);
     out->committed = p->group.committed;

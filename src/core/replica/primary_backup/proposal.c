@@ -7,8 +7,9 @@
 
 /* --- reading --- */
 
-static void view_seen(struct primary *p, const struct view *view, uint64_t revision)
+static void view_seen(struct primary *p, const struct view *view, uint64_t token, uint64_t revision)
 {
+    p->proposal.standing_token = token;
     if (p->found.active && view->number == 1 && view->primary == p->self)
         p->found.revision = revision; /* the answer will say who made it */
     else
@@ -19,15 +20,16 @@ static void changed(struct registry_watch *watch, const struct registry_item *it
 {
     struct primary *p = watch->ctx;
     struct view view;
+    uint64_t token;
     if (strcmp(item->key, p->view_key) != 0 || !item->value.data)
         return;
-    if (record_decode_view(item->value, &view) != OK) {
+    if (record_decode_proposal(item->value, &view, &token) != OK) {
         tell(&p->group, "the registry's view of this volume cannot be read");
         return;
     }
     p->view_read = true;
     p->fence.appointed_in = view.number;
-    view_seen(p, &view, item->revision);
+    view_seen(p, &view, token, item->revision);
 }
 
 void view_watch(struct primary *p)
@@ -54,16 +56,17 @@ static void read_done(struct registry_read *read)
 {
     struct primary *p = read->ctx;
     struct view view;
+    uint64_t token;
     p->proposal.reading = false;
     if (read->err == OK && p->proposal.read_at >= p->fence.view_unread_since)
         p->fence.view_unread_since = 0; /* FC12 */
     if (read->err == OK && read->count == 1 &&
-        record_decode_view(read->items[0].value, &view) == OK) {
+        record_decode_proposal(read->items[0].value, &view, &token) == OK) {
         p->view_read = true;
         if (is_candidate(p))
             as_candidate(p)->registry_answered = true;
         p->proposal.answered = now_ns(p);
-        view_seen(p, &view, read->items[0].revision);
+        view_seen(p, &view, token, read->items[0].revision);
         if (view.number == p->group.view.number)
             p->proposal.confirmed_at = p->proposal.read_at;
         if (is_primary(p) && view_is_replaceable(p))
@@ -128,11 +131,10 @@ static void change_done(struct registry_change *change)
     const struct view view = p->proposal.view;
     p->proposal.sending = false;
     delay_next_try(p);
-    if (change->err == OK)
-        p->fence.proposed = view.number; /* FC11 */
     if (!p->proposal.active)
         return;
     if (change->err == OK) {
+        p->proposal.standing_token = p->proposal.token;
         view_learn(p, &view, change->revision);
         hand_over_tick(p);
     } else if (change->err == ERR_CONFLICT) {
@@ -154,8 +156,9 @@ static void send_proposal(struct primary *p)
     const struct registry_condition conditions[] = {{p->view_key, p->revision}, fence_condition(p)};
     p->proposal.fence_revision = conditions[1].revision;
     arena_reset(&p->group.arena);
-    struct registry_write write = {p->view_key,
-                                   record_encode_view(&p->proposal.view, &p->group.arena), false};
+    struct registry_write write = {
+        p->view_key, record_encode_proposal(&p->proposal.view, p->proposal.token, &p->group.arena),
+        false};
     p->proposal.sending = true;
     p->proposal.change =
         (struct registry_change){.conditions = conditions,
@@ -190,6 +193,7 @@ void view_propose(struct primary *p, const struct view *view)
     p->proposal.active = true;
     p->proposal.unsure = false;
     p->proposal.view = *view;
+    p->proposal.token = p->env->ops->random(p->env) | 1;
     p->proposal.proposed_at = now_ns(p);
     if (is_primary(p))
         count_proposed(p, view);

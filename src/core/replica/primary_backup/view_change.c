@@ -17,9 +17,15 @@ enum appointment {
     APPOINTED_EARLIER, /* an earlier incarnation was, or a clone. This one starts a new view (L6) */
 };
 
-static bool is_own_proposal(const struct primary *p, const struct view *view)
+static bool equals_proposal(const struct primary *p, const struct view *view)
 {
     return p->proposal.active && view_equal(view, &p->proposal.view);
+}
+
+/* FC11 */
+static bool is_own_proposal(const struct primary *p, const struct view *view)
+{
+    return equals_proposal(p, view) && p->proposal.standing_token == p->proposal.token;
 }
 
 static bool founds(const struct primary *p, const struct view *view)
@@ -67,7 +73,7 @@ static void install(struct primary *p, const struct view *view, uint64_t revisio
     char text[256];
     if (own)
         p->proposal.confirmed_at = p->proposal.proposed_at;
-    if (founds(p, view))
+    if (own || founds(p, view))
         p->fence.proposed = view->number;
     p->rescued = view->primary == p->self && (p->rescued || rescues);
     p->group.view = *view;
@@ -115,6 +121,10 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
         p->revision = revision;
     if (view->number <= p->group.view.number || generation_refuses(p, view))
         return;
+    if (!revision && equals_proposal(p, view)) { /* FC11: only the registry has the token */
+        view_ask_registry(p);
+        return;
+    }
     const enum appointment appointment = judge_appointment(p, view);
     if (appointment == APPOINTED_FOUNDER)
         clients_learn_leases(p->clients, (struct lease_news){.kind = LEASES_NONE});

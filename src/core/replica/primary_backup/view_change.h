@@ -17,6 +17,8 @@ struct proposal {
     bool reading;
     bool unsure; /* an attempt may have happened */
     struct view view;
+    uint64_t token;          /* FC11: random, and stored with the view */
+    uint64_t standing_token; /* of the view that the registry has shown last */
     uint64_t fence_revision; /* on which it depended last */
     struct registry_change change;
     struct registry_read read;
