@@ -8,7 +8,8 @@ project('pactfs', 'c',
 cc = meson.get_compiler('c')
 oldest_compilers = {'gcc': '16', 'clang': '22'}
 if cc.get_id() not in oldest_compilers or cc.version().version_compare('<' + oldest_compilers[cc.get_id()])
-  error('PactFS needs GCC 16 or clang 22, and this compiler is @0@ @1@. Name another one: CC=gcc-16 make'.format(cc.get_id(), cc.version()))
+  error('PactFS needs GCC 16 or clang 22, and this compiler is @0@ @1@. '.format(cc.get_id(), cc.version()) +
+    'Name another one in CC, for example after "apt install clang-22": CC=clang-22 make')
 endif
 add_project_arguments(
   '-std=gnu23', # Meson's c_std has this value only from 1.4 on

@@ -15,7 +15,8 @@ owner_of() {
 # The files that these programs load, and the dynamic linker; one on each line.
 libraries_of() { # PROGRAM...
     local libraries
-    libraries=$(ldd "$@" | sed -n 's|^\t\(.* => \)\?\(/.*\) (0x.*|\2|p' | sort -u)
+    # Debian's come first: a GCC of another origin may have registered its own libgcc_s and libstdc++.
+    libraries=$(LD_LIBRARY_PATH=/lib/$(uname -m)-linux-gnu ldd "$@" | sed -n 's|^\t\(.* => \)\?\(/.*\) (0x.*|\2|p' | sort -u)
     echo "$libraries"
     # glibc loads libgcc_s only when it unwinds a stack, so ldd does not list it.
     grep -q '/libgcc_s\.so' <<<"$libraries" || echo "$(dirname "$(grep '/libc\.so' <<<"$libraries")")/libgcc_s.so.1"

@@ -24,8 +24,8 @@ from lint import tracked
 
 EXEMPT = 'tests/lint/exempt.txt'
 INSTRUMENTED = '-DPACTFS_INSTRUMENTED'
-# Each release of clang-tidy adds checks to the groups of .clang-tidy. Debian 12's decides, as for clang-format.
-PROGRAMS = {'clang-tidy': ['clang-tidy-14'], 'shellcheck': ['shellcheck'], 'pyflakes': ['pyflakes3', 'pyflakes'], 'mypy': ['mypy']}
+# Each release of clang-tidy adds checks to the groups of .clang-tidy. So one release decides, as for clang-format.
+PROGRAMS = {'clang-tidy': ['clang-tidy-22'], 'shellcheck': ['shellcheck'], 'pyflakes': ['pyflakes3', 'pyflakes'], 'mypy': ['mypy']}
 # With its default budget for each function, the path-sensitive analysis takes minutes.
 TIDY_ARGUMENTS = [f'--extra-arg={word}' for word in '-Wno-unknown-warning-option -Xclang -analyzer-config -Xclang max-nodes=15000'.split()]
 # The analysis fills memory quickly. Huge pages save a third of its time.

@@ -74,7 +74,7 @@ class Linters(unittest.TestCase):
         self.assertIn('b.py is gone', said)
 
 
-@unittest.skipUnless(shutil.which('clang-tidy-14'), 'clang-tidy-14 is not installed')
+@unittest.skipUnless(shutil.which('clang-tidy-22'), 'clang-tidy-22 is not installed')
 class TidySelection(unittest.TestCase):
     """Which files clang-tidy analyses. a.c includes a.h, which includes deep.h; b.c includes b.h."""
     FAULT = 'static inline int same(int a)\n{\n    return a == a;\n}\n'
@@ -86,10 +86,10 @@ class TidySelection(unittest.TestCase):
         files = {'a.c': '#include "a.h"\n', 'a.h': '#include "deep.h"\n', 'deep.h': 'int deep;\n', 'b.c': '#include "b.h"\n', 'b.h': 'int b;\n',
                  'tests/lint/exempt.txt': '', 'build/compile_commands.json': json.dumps(database),
                  '.clang-tidy': (HERE.parents[1] / '.clang-tidy').read_text(),
-                 'build/clang-tidy-14': f'#!/bin/bash\necho "${{@: -1}}" >>build/analysed\nexec {shutil.which("clang-tidy-14")} "$@"\n'}
+                 'build/clang-tidy-22': f'#!/bin/bash\necho "${{@: -1}}" >>build/analysed\nexec {shutil.which("clang-tidy-22")} "$@"\n'}
         for name, text in files.items():
             self.write(name, text)
-        (self.top / 'build/clang-tidy-14').chmod(0o755)
+        (self.top / 'build/clang-tidy-22').chmod(0o755)
 
     def write(self, name, text):
         (self.top / name).parent.mkdir(parents=True, exist_ok=True)

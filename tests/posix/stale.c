@@ -59,7 +59,7 @@ static void work_for_ever(void *unused)
 {
     (void)unused;
     share_first_processor();
-    for (volatile unsigned i = 0;; i++)
+    for (;;)
         ;
 }
 

@@ -55,7 +55,7 @@ def build(folder, sources, compiler):
 
 
 def other_compiler(program, sources, seeds, reference):
-    other = 'gcc' if compiler_of(program) == 'clang' else 'clang'
+    other = 'gcc' if compiler_of(program) == 'clang' else 'clang-22'
     slow = not shutil.which(other)
     if slow:
         print(f'{other} is not installed: gcc with less optimisation instead')
