@@ -373,7 +373,8 @@ enum err record_decode_invite(struct bytes value, struct record_invite *out)
 
 /* --- views --- */
 
-struct bytes record_encode_proposal(const struct view *view, uint64_t token, struct arena *arena)
+struct bytes record_encode_proposal(const struct view *view, struct view_proposer by,
+                                    struct arena *arena)
 {
     Pactfs__ViewRecord m = PACTFS__VIEW_RECORD__INIT;
     INVARIANT(members_sound(view));
@@ -382,13 +383,14 @@ struct bytes record_encode_proposal(const struct view *view, uint64_t token, str
     m.n_members = view->count;
     m.members = (uint32_t *)(uintptr_t)view->members;
     m.lapse = view->lapse;
-    m.token = token;
+    m.proposer = by.node;
+    m.token = by.token;
     return packed(&m.base, arena);
 }
 
 struct bytes record_encode_view(const struct view *view, struct arena *arena)
 {
-    return record_encode_proposal(view, 0, arena);
+    return record_encode_proposal(view, (struct view_proposer){}, arena);
 }
 
 static bool view_of(const Pactfs__ViewRecord *m, struct view *out)
@@ -404,14 +406,14 @@ static bool view_of(const Pactfs__ViewRecord *m, struct view *out)
     return members_sound(out);
 }
 
-enum err record_decode_proposal(struct bytes value, struct view *out, uint64_t *token)
+enum err record_decode_proposal(struct bytes value, struct view *out, struct view_proposer *by)
 {
     struct arena arena;
     struct view view = {0};
     arena_init(&arena);
     const Pactfs__ViewRecord *m = unpacked(&pactfs__view_record__descriptor, value, &arena);
     bool sound = m && view_of(m, &view);
-    *token = sound ? m->token : 0;
+    *by = sound ? (struct view_proposer){m->proposer, m->token} : (struct view_proposer){};
     arena_free(&arena);
     if (!sound)
         return ERR_DECODE;
@@ -421,6 +423,6 @@ enum err record_decode_proposal(struct bytes value, struct view *out, uint64_t *
 
 enum err record_decode_view(struct bytes value, struct view *out)
 {
-    uint64_t token;
-    return record_decode_proposal(value, out, &token);
+    struct view_proposer by;
+    return record_decode_proposal(value, out, &by);
 }

@@ -120,8 +120,13 @@ struct bytes record_encode_invite(const struct record_invite *invite, struct are
 enum err record_decode_invite(struct bytes value, struct record_invite *out);
 struct bytes record_encode_view(const struct view *view, struct arena *arena);
 enum err record_decode_view(struct bytes value, struct view *out); /* DECODE also when not sound */
-/* The same record, with the token by which its proposer knows it; 0: it has none. */
-struct bytes record_encode_proposal(const struct view *view, uint64_t token, struct arena *arena);
-enum err record_decode_proposal(struct bytes value, struct view *out, uint64_t *token);
+/* The same record, with the process that has proposed the view. Zeros: no replica has. */
+struct view_proposer {
+    uint32_t node;
+    uint64_t token;
+};
+struct bytes record_encode_proposal(const struct view *view, struct view_proposer by,
+                                    struct arena *arena);
+enum err record_decode_proposal(struct bytes value, struct view *out, struct view_proposer *by);
 
 #endif

@@ -88,7 +88,7 @@ static const struct registry_item *item(struct manager *m)
 {
     arena_reset(&m->item_arena);
     m->item = (struct registry_item){
-        m->key, record_encode_proposal(&m->view, m->token, &m->item_arena), m->revision};
+        m->key, record_encode_proposal(&m->view, m->by, &m->item_arena), m->revision};
     return &m->item;
 }
 
@@ -124,7 +124,7 @@ static void change_due(struct env_timer *timer)
         change->err = ERR_CONFLICT;
     if (change->err == OK) {
         m->view = m->proposed;
-        m->token = m->proposed_token;
+        m->by = m->proposed_by;
         change->revision = ++m->revision;
     }
     change->done(change);
@@ -134,8 +134,8 @@ static void registry_change(struct registry *registry, struct registry_change *c
 {
     struct manager *m = of_registry(registry);
     assert_int_equal(change->write_count, 1);
-    assert_int_equal(
-        record_decode_proposal(change->writes[0].value, &m->proposed, &m->proposed_token), OK);
+    assert_int_equal(record_decode_proposal(change->writes[0].value, &m->proposed, &m->proposed_by),
+                     OK);
     m->change = change;
     m->conditional = change->condition_count > 0;
     m->fenced = change->condition_count == 2;
@@ -182,7 +182,9 @@ void manager_view(struct manager *m, uint64_t number, uint32_t primary, uint32_t
         p->proposal.active = true; /* else the view would be a clone's: fence.h, FC3 */
         p->proposal.view = m->view;
     }
-    m->token = m->has_clone ? ~p->proposal.token : p->proposal.token;
+    const bool is_proposed = p->proposal.active && view_equal(&p->proposal.view, &m->view);
+    m->by = is_proposed ? p->proposal.by : (struct view_proposer){};
+    m->by.token ^= m->has_clone;
     if (m->watch)
         m->watch->changed(m->watch, item(m));
 }

@@ -57,7 +57,7 @@ struct manager {
     char key[REGISTRY_KEY_MAX + 1];
     struct view view; /* number 0: none */
     uint64_t revision;
-    uint64_t token, proposed_token; /* of `view`, of `proposed` */
+    struct view_proposer by, proposed_by; /* of `view`, of `proposed` */
     struct registry_item item;
     struct arena item_arena;
     struct registry_watch *watch;

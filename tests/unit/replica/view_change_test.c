@@ -255,6 +255,22 @@ static void equal_view_of_a_clone_is_not_its_own(void **state)
     assert_int_not_equal(primary_role(m->manager), ROLE_PRIMARY);
 }
 
+/* FC11. Here the replica is the clone, and the original's proposal was late. */
+static void candidate_leads_no_view_of_another_process(void **state)
+{
+    struct manager *m = *state;
+    struct message flushed = {.kind = MESSAGE_FLUSHED,
+                              .flush = {.gapless = true, .last = store_last_stamp(m->store)}};
+    m->holds = m->has_clone = true;
+    manager_restart(m);
+    manager_pass(m, HEARTBEAT);
+    manager_give(m, 2, &flushed);
+    manager_pass(m, HEARTBEAT);
+    assert_int_equal(m->proposed.number, m->view.number + 1);
+    manager_view(m, m->proposed.number, SELF, BOTH);
+    assert_int_equal(primary_role(m->manager), ROLE_CANDIDATE);
+}
+
 /* FC11 */
 static void equal_view_from_a_member_awaits_the_registry(void **state)
 {
@@ -518,6 +534,7 @@ int view_change_run(void)
         TEST(equal_view_from_a_member_awaits_the_registry),
         TEST(fenced_member_gives_no_records_within_a_lease),
         TEST(fenced_candidate_commits_its_records_after_the_leases),
+        TEST(candidate_leads_no_view_of_another_process),
         TEST(failure_waits_for_a_record_of_its_term),
         TEST(proposal_from_before_a_fence_does_not_end_it),
         TEST(hand_over_waits_for_inherited_leases),

@@ -31,7 +31,8 @@
  *   FC10 A proposal from before a fence does not end it, because the registry may have accepted it
  *        before the clone ran. A primary with such a proposal acts as if restarted.
  *   FC11 A view is the replica's own only if the registry has it with the token that the replica
- *        drew for its proposal. Its clone may have proposed an equal one.
+ *        drew for its proposal. Its clone may have proposed an equal one. Nor does it lead a
+ *        view that another process of its node has proposed, because that one may lead it too.
  *   FC12 A replica that is fenced ignores its primary until it has read the view from the registry.
  *        Its clone may have deposed that primary, whose word must then not end the fence.
  *   FC13 A clone may have granted leases in a view of FC3. The replica waits for those, unless the

@@ -7,9 +7,10 @@
 
 /* --- reading --- */
 
-static void view_seen(struct primary *p, const struct view *view, uint64_t token, uint64_t revision)
+static void view_seen(struct primary *p, const struct view *view, struct view_proposer by,
+                      uint64_t revision)
 {
-    p->proposal.standing_token = token;
+    p->proposal.standing = by;
     if (p->found.active && view->number == 1 && view->primary == p->self)
         p->found.revision = revision; /* the answer will say who made it */
     else
@@ -20,16 +21,16 @@ static void changed(struct registry_watch *watch, const struct registry_item *it
 {
     struct primary *p = watch->ctx;
     struct view view;
-    uint64_t token;
+    struct view_proposer by;
     if (strcmp(item->key, p->view_key) != 0 || !item->value.data)
         return;
-    if (record_decode_proposal(item->value, &view, &token) != OK) {
+    if (record_decode_proposal(item->value, &view, &by) != OK) {
         tell(&p->group, "the registry's view of this volume cannot be read");
         return;
     }
     p->view_read = true;
     p->fence.appointed_in = view.number;
-    view_seen(p, &view, token, item->revision);
+    view_seen(p, &view, by, item->revision);
 }
 
 void view_watch(struct primary *p)
@@ -56,17 +57,17 @@ static void read_done(struct registry_read *read)
 {
     struct primary *p = read->ctx;
     struct view view;
-    uint64_t token;
+    struct view_proposer by;
     p->proposal.reading = false;
     if (read->err == OK && p->proposal.read_at >= p->fence.view_unread_since)
         p->fence.view_unread_since = 0; /* FC12 */
     if (read->err == OK && read->count == 1 &&
-        record_decode_proposal(read->items[0].value, &view, &token) == OK) {
+        record_decode_proposal(read->items[0].value, &view, &by) == OK) {
         p->view_read = true;
         if (is_candidate(p))
             as_candidate(p)->registry_answered = true;
         p->proposal.answered = now_ns(p);
-        view_seen(p, &view, token, read->items[0].revision);
+        view_seen(p, &view, by, read->items[0].revision);
         if (view.number == p->group.view.number)
             p->proposal.confirmed_at = p->proposal.read_at;
         if (is_primary(p) && view_is_replaceable(p))
@@ -134,7 +135,7 @@ static void change_done(struct registry_change *change)
     if (!p->proposal.active)
         return;
     if (change->err == OK) {
-        p->proposal.standing_token = p->proposal.token;
+        p->proposal.standing = p->proposal.by;
         view_learn(p, &view, change->revision);
         hand_over_tick(p);
     } else if (change->err == ERR_CONFLICT) {
@@ -157,7 +158,7 @@ static void send_proposal(struct primary *p)
     p->proposal.fence_revision = conditions[1].revision;
     arena_reset(&p->group.arena);
     struct registry_write write = {
-        p->view_key, record_encode_proposal(&p->proposal.view, p->proposal.token, &p->group.arena),
+        p->view_key, record_encode_proposal(&p->proposal.view, p->proposal.by, &p->group.arena),
         false};
     p->proposal.sending = true;
     p->proposal.change =
@@ -193,7 +194,7 @@ void view_propose(struct primary *p, const struct view *view)
     p->proposal.active = true;
     p->proposal.unsure = false;
     p->proposal.view = *view;
-    p->proposal.token = p->env->ops->random(p->env) | 1;
+    p->proposal.by = (struct view_proposer){p->self, p->env->ops->random(p->env) | 1};
     p->proposal.proposed_at = now_ns(p);
     if (is_primary(p))
         count_proposed(p, view);

@@ -25,7 +25,7 @@ static bool equals_proposal(const struct primary *p, const struct view *view)
 /* FC11 */
 static bool is_own_proposal(const struct primary *p, const struct view *view)
 {
-    return equals_proposal(p, view) && p->proposal.standing_token == p->proposal.token;
+    return equals_proposal(p, view) && p->proposal.standing.token == p->proposal.by.token;
 }
 
 static bool founds(const struct primary *p, const struct view *view)
@@ -35,7 +35,8 @@ static bool founds(const struct primary *p, const struct view *view)
 }
 
 /* Also settles whether this replica has all that it acknowledged (durability.c, M4). */
-static enum appointment judge_appointment(struct primary *p, const struct view *view)
+static enum appointment judge_appointment(struct primary *p, const struct view *view,
+                                          uint64_t revision)
 {
     const bool own = is_own_proposal(p, view), starting = p->role.kind == ROLE_STARTING;
     if (own && (is_primary(p) || is_candidate(p)))
@@ -46,7 +47,9 @@ static enum appointment judge_appointment(struct primary *p, const struct view *
         return APPOINTED_FOUNDER;
     if (!own && !starting && !fence_admits_primary(p, view->number))
         durability_forget(p);
-    if (starting || p->durability.forgot)
+    const bool of_other_process =
+        !own && revision && p->proposal.standing.node == p->self; /* FC11 */
+    if (starting || of_other_process || p->durability.forgot)
         return APPOINTED_EARLIER;
     return is_primary(p) ? APPOINTED_AGAIN : APPOINTED_NEW;
 }
@@ -125,7 +128,7 @@ void view_learn(struct primary *p, const struct view *view, uint64_t revision)
         view_ask_registry(p);
         return;
     }
-    const enum appointment appointment = judge_appointment(p, view);
+    const enum appointment appointment = judge_appointment(p, view, revision);
     if (appointment == APPOINTED_FOUNDER)
         clients_learn_leases(p->clients, (struct lease_news){.kind = LEASES_NONE});
     else if (appointment != NOT_APPOINTED && comes_from_outside(p))

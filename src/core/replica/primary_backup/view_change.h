@@ -6,6 +6,7 @@
 #ifndef PACTFS_REPLICA_PRIMARY_VIEW_CHANGE_H
 #define PACTFS_REPLICA_PRIMARY_VIEW_CHANGE_H
 
+#include "core/registry/records.h"
 #include "core/registry/registry.h"
 #include "core/replica/primary_backup/role.h"
 #include "core/wire/message.h"
@@ -17,9 +18,9 @@ struct proposal {
     bool reading;
     bool unsure; /* an attempt may have happened */
     struct view view;
-    uint64_t token;          /* FC11: random, and stored with the view */
-    uint64_t standing_token; /* of the view that the registry has shown last */
-    uint64_t fence_revision; /* on which it depended last */
+    struct view_proposer by;       /* FC11: with a random token */
+    struct view_proposer standing; /* of the view that the registry has shown last */
+    uint64_t fence_revision;       /* on which it depended last */
     struct registry_change change;
     struct registry_read read;
     uint64_t next_try;
