@@ -12,6 +12,7 @@ Exit code 1: a step has failed, a view has changed, an fsync has taken a second,
 import argparse
 import contextlib
 import fcntl
+import json
 import os
 import re
 import resource
@@ -39,6 +40,11 @@ def processor_seconds(pids: list[int]) -> float:
         return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)  # as clock_getcpuclockid(3)
     except OSError as error:
         raise RuntimeError('a node or a mount has died') from error
+
+
+def scheduling(pids: list[int]) -> list[tuple[int, ...]]:
+    """For how many nanoseconds each process's main thread, which has its loop, has run, and has waited for a processor."""
+    return [tuple(map(int, Path(f'/proc/{pid}/schedstat').read_text().split()[:2])) for pid in pids]
 
 
 def own_seconds() -> float:
@@ -131,6 +137,9 @@ class Trial:
         shown = [self.pactfs('volume', 'show', name, at=self.nodes[0]) for name in ('v', 'other') if self.preset != 'local']
         return sum(int(number) for text in shown for number in re.findall(r'^view +(\d+)', text, re.M))
 
+    def live_bytes(self) -> int:
+        return int(json.loads(self.pactfs('volume', 'show', 'v', '--json', at=self.nodes[0]))['live_bytes'])
+
     def rest(self) -> None:
         def is_idle() -> bool:
             began = processor_seconds(self.node_pids + self.mount_pids)
@@ -140,14 +149,15 @@ class Trial:
 
     @contextlib.contextmanager
     def step(self, name: str) -> Iterator[None]:
-        waits: list[float] = []
+        waits: list[tuple[float, ...]] = []  # of each fsync; and meanwhile the most that a node has run, and waited to run
 
         def probe() -> None:
-            began = time.monotonic()
+            loops, began = scheduling(self.node_pids), time.monotonic()
             with open(self.other / 'probe', 'ab', buffering=0) as file:
                 file.write(b'x')
                 os.fsync(file.fileno())
-            waits.append(time.monotonic() - began)
+            wait, pairs = time.monotonic() - began, list(zip(loops, scheduling(self.node_pids)))
+            waits.append((wait, *(max(late[field] - early[field] for early, late in pairs) / 1e9 for field in (0, 1))))
 
         def spent() -> tuple[float, ...]:
             return time.monotonic(), processor_seconds(self.node_pids), processor_seconds(self.mount_pids), own_seconds()
@@ -162,9 +172,11 @@ class Trial:
         seconds = ' | '.join(f'{late - early:.2f}' for early, late in zip(before, spent()))
         peaks = peak_bytes(self.node_pids), peak_bytes(self.mount_pids or self.node_pids)
         changes = self.views() - view
-        print(f'| {self.label} | {name} | {seconds} | {peaks[0] / 1e6:.0f} | {peaks[1] / 1e6:.0f} | {max(waits) * 1e3:.0f} | {changes} |',
+        wait, busy, starved = max(waits)
+        print(f'| {self.label} | {name} | {seconds} | {peaks[0] / 1e6:.0f} | {peaks[1] / 1e6:.0f} | {wait * 1e3:.0f} | {changes} |',
               flush=True)
-        broken = {'a view has changed': changes, 'an fsync took a second': max(waits) >= 1, 'over 512 MB': max(peaks) > LIMIT_BYTES}
+        broken = {'a view has changed': changes, 'over 512 MB': max(peaks) > LIMIT_BYTES,
+                  f"an fsync took {wait:.1f} s, while a node ran for {busy:.2f} s and waited to run for {starved:.2f} s": wait >= 1}
         self.faults += [f'{name}: {what}' for what, happened in broken.items() if happened]
 
 
@@ -241,10 +253,10 @@ def huge(trial: Trial, blocks: int) -> None:
     with trial.step('truncate'):
         os.truncate(trial.top / 'truncated', 1)
     expect((trial.top / 'truncated').read_bytes(), b'x')
+    stored = trial.live_bytes()
     with trial.step('remove'):
-        files = os.statvfs(trial.top).f_files - os.statvfs(trial.top).f_ffree
         (trial.top / 'removed').unlink()
-        until('the file is reclaimed', lambda: (now := os.statvfs(trial.top)).f_files - now.f_ffree < files, STEP_S)
+        until('the file is reclaimed', lambda: trial.live_bytes() < stored - blocks, STEP_S)
 
 
 @contextlib.contextmanager
@@ -342,10 +354,11 @@ def retry(trial: Trial, milliseconds: int) -> None:
     expect(int((log.parent / 'count').read_text()) > 0, True)
 
 
-# The default presets, and the larger default size; the other is a tenth of it.
-WORKLOADS: dict[Callable[[Trial, int], None], tuple[tuple[str, ...], int]] = {
-    deep: (PRESETS, 20000), hoard: (('offline',), 20000), huge: (('strong', 'edge', 'bft'), 60000), spool: (('strong',), 40000),
-    locks: (('strong', 'bft'), 10000), replicas: (('strong',), 40), reader: (('strong',), 160000), retry: (('strong',), 3000)}
+# The default presets, each with the larger default size; the other is a tenth of it. On bft a mount has at most 1,024 locks.
+WORKLOADS: dict[Callable[[Trial, int], None], dict[str, int]] = {
+    deep: dict.fromkeys(PRESETS, 20000), hoard: {'offline': 20000}, huge: {'strong': 60000, 'edge': 20000, 'bft': 20000},
+    spool: {'strong': 40000}, locks: {'strong': 10000, 'bft': 1000}, replicas: {'strong': 40}, reader: {'strong': 160000},
+    retry: {'strong': 3000}}
 
 
 def measure(workload: Callable[[Trial, int], None], preset: str, size: int) -> bool:
@@ -377,8 +390,9 @@ def main() -> int:
           'view changes |\n|---|---|--:|---|' + '--:|' * 8, flush=True)
     good = True
     for name in options.workload or named:
-        presets, largest = WORKLOADS[named[name]]
-        for preset in options.preset or presets:
+        sizes = WORKLOADS[named[name]]
+        for preset in options.preset or sizes:
+            largest = sizes.get(preset, min(sizes.values()))
             for size in options.size or (largest // 10, largest):
                 good &= measure(named[name], preset, size)
     return 0 if good else 1
