@@ -2,20 +2,35 @@
  *
  * list.c: directory listings, in order of cookie.
  */
+#include <string.h>
+
 #include "core/fs/dir.h"
 #include "core/fs/perm.h"
 
 #define LIST_MAX 4096u
+#define DOTS     2u
 
 struct listing {
+    struct arena *arena;
     struct fs_entry *entries;
-    uint32_t count, room;
+    uint32_t count, allocated, room;
 };
+
+static void allocate(struct listing *l, uint32_t count)
+{
+    const struct fs_entry *before = l->entries;
+    l->allocated = count < l->room ? count : l->room;
+    l->entries = arena_alloc(l->arena, l->allocated * sizeof *l->entries);
+    if (l->count)
+        memcpy(l->entries, before, l->count * sizeof *before);
+}
 
 static void add(struct listing *l, struct bytes name, uint64_t cookie, struct fs_attr attr)
 {
     INVARIANT(l->count < l->room);
     INVARIANT(l->count == 0 || cookie > l->entries[l->count - 1].cookie);
+    if (l->count == l->allocated) /* names with one hash share a bucket */
+        allocate(l, 2 * l->count);
     l->entries[l->count++] = (struct fs_entry){name, cookie, attr};
 }
 
@@ -114,13 +129,14 @@ enum err fs_readdir(struct fs_call *call)
     const struct fs_op *op = call->op;
     struct inode dir;
     struct ws_scan scan;
-    struct listing l = {.room = op->length < LIST_MAX ? (uint32_t)op->length : LIST_MAX};
+    struct listing l = {.arena = &call->ws->arena,
+                        .room = op->length < LIST_MAX ? (uint32_t)op->length : LIST_MAX};
     if (!l.room)
         return ERR_INVAL;
     enum err err = open_list(call, &dir, &scan, l.room);
     if (err != OK)
         return err;
-    l.entries = arena_alloc(&call->ws->arena, l.room * sizeof *l.entries);
+    allocate(&l, DOTS + scan.count); /* one request may list thousands of small directories */
     call->result->end = true;
     if (dir.nlink && !add_dots(call, &l, &dir))
         call->result->end = false;

@@ -5,6 +5,8 @@ apart_instrumented = executable('apart_instrumented', apart_sources, build_by_de
   dependencies: [core_instrumented_dep, cmocka])
 test('apart taking', executable('apart_taking_test', 'taking_test.c', '../replica/fixture.c',
   dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
+test('apart depth', executable('apart_depth_test', 'depth_test.c', '../replica/fixture.c',
+  dependencies: [core_dep, sim_dep, cmocka]), suite: ['unit', 'computing'])
 # The same with real replicas, agents and copies, in the simulator.
 journey_sources = files('journey.c', 'journey_test.c', 'journey_back.c', 'journey_owed.c', 'journey_far.c', 'journey_fetch.c', 'journey_fork.c', 'journey_part.c', 'journey_sets.c', 'journey_trim.c', 'programs.c')
 test('apart journey', executable('apart_journey_test', journey_sources, dependencies: [core_dep, sim_dep, cmocka]),

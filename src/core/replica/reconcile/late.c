@@ -120,17 +120,21 @@ static enum err place_in_room(struct replay *r, uint64_t of, struct link *link)
     bool there = err == OK && inode_is_dir(&inode) && inode.nlink > 0;
     if (err != OK && err != ERR_STALE)
         return err;
-    if (there) {
+    if (there && r->levels < LEVELS_MOST) {
         err = name_of_dir(r, &inode, &link->name);
         link->dir = inode.parent;
-    } else { /* others have removed it, and nobody knows where it was */
+    } else { /* others have removed it, and nobody knows where it was; or AP11 */
         char *name = arena_alloc(&r->ws->arena, 32);
         snprintf(name, 32, "directory-%llu", (unsigned long long)of);
         link->name = bytes_from(name);
         link->dir = FS_ROOT_INO;
         err = OK;
     }
-    return err == OK ? enter_room(r, &link->dir) : err;
+    r->levels++;
+    if (err == OK)
+        err = enter_room(r, &link->dir);
+    r->levels--;
+    return err;
 }
 
 /* What a transaction that is undone has found in the room of an earlier one goes to the same place

@@ -203,8 +203,8 @@ static enum err bring_back_one(struct replay *r, const struct link *removed)
 
 enum err bring_back_rest(struct replay *r, uint64_t dir)
 {
-    struct trace_list left;
-    enum err err = trace_each(r->ws, dir, TRACE_LEFT, &left);
+    struct trace_list left = {};
+    enum err err = r->levels < LEVELS_MOST ? trace_each(r->ws, dir, TRACE_LEFT, &left) : OK;
     for (uint32_t i = 0; err == OK && i < left.count; i++) { /* all at once */
         ws_want(r->ws, key_inode(left.traces[i].ino));
         ws_want(r->ws, trace_key(left.traces[i].ino, TRACE_ALIAS));
@@ -215,12 +215,14 @@ enum err bring_back_rest(struct replay *r, uint64_t dir)
         }
         place_want(&r->call, dir, left.traces[i].name);
     }
+    r->levels++;
     for (uint32_t i = 0; err == OK && i < left.count; i++) {
         const struct trace *trace = &left.traces[i];
         bool unknown = r->mover ? is_news_to_mover(r, trace) : !seen(r, trace);
         if (trace->left == LEFT_REMOVED && unknown)
             err = bring_back_one(r, &(struct link){dir, trace->name, trace->ino});
     }
+    r->levels--;
     return err;
 }
 
@@ -283,10 +285,12 @@ static enum err find_successor(struct replay *r, uint64_t *dir)
         return OK;
     if (err == OK || err == ERR_STALE)
         err = trace_get(r->ws, *dir, TRACE_GONE, &gone);
-    if (err != OK || !trace_is(&gone))
+    if (err != OK || !trace_is(&gone) || r->levels >= LEVELS_MOST)
         return err;
     above = gone.dir;
+    r->levels++;
     err = find_successor(r, &above);
+    r->levels--;
     if (err == OK)
         err = get_inode(r, above, &inode);
     if (err == OK && inode.nlink > 0)
@@ -298,7 +302,19 @@ static enum err find_successor(struct replay *r, uint64_t *dir)
     return err == ERR_STALE ? OK : err;
 }
 
-enum err revive(struct replay *r, uint64_t ino)
+/* AP11. The directory for what has no place left may have been removed at such a depth itself. */
+static enum err enter_beyond_reach(struct replay *r, uint64_t *dir)
+{
+    struct inode inode;
+    const enum err err = get_inode(r, *dir, &inode);
+    if (err != OK || inode.nlink > 0)
+        return err;
+    return r->levels == LEVELS_MOST ? enter_last_resort(r, dir) : ERR_STALE;
+}
+
+/* `find_directory` says which directory stands for the one from which the inode was removed. */
+static enum err revive_in(struct replay *r, uint64_t ino,
+                          enum err (*find_directory)(struct replay *, uint64_t *))
 {
     struct inode inode;
     struct trace gone, place;
@@ -310,9 +326,12 @@ enum err revive(struct replay *r, uint64_t ino)
         err = ERR_STALE;
     struct link link = {gone.dir, gone.name, ino};
     if (err == OK)
-        err = find_successor(r, &link.dir);
+        err = find_directory(r, &link.dir);
+    r->levels++;
     if (err == OK)
-        err = revive(r, link.dir);
+        err = r->levels < LEVELS_MOST ? revive_in(r, link.dir, resolve)
+                                      : enter_beyond_reach(r, &link.dir);
+    r->levels--;
     if (err == OK)
         err = trace_get(r->ws, ino, TRACE_PLACE, &place);
     struct trace alias = {0};
@@ -330,6 +349,12 @@ enum err revive(struct replay *r, uint64_t ino)
     if (err == OK && keeps_versions(r) && inode_is_dir(&inode))
         trace_put(r->ws, ino, TRACE_REVIVED, &revived);
     return err == OK ? bring_back(r, &link, false) : err;
+}
+
+/* One search finds the successors of all directories above, and leaves aliases for them. */
+enum err revive(struct replay *r, uint64_t ino)
+{
+    return revive_in(r, ino, find_successor);
 }
 
 /* --- where nothing is left --- */

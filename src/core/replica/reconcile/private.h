@@ -29,7 +29,8 @@ struct link {
     uint64_t ino;
 };
 
-#define CONTESTS_MOST 32u /* that one change settles; in further ones the holder stays */
+#define CONTESTS_MOST 32u   /* that one change settles; in further ones the holder stays */
+#define LEVELS_MOST   2048u /* AP11 */
 
 struct replay {
     const struct apart *apart;
@@ -43,6 +44,7 @@ struct replay {
     uint64_t wrote;    /* the file that has the author's contents; 0: none */
     uint64_t shortens; /* the file whose truncation needs a step first; 0: none */
     uint32_t restored; /* names that came back */
+    uint32_t levels;   /* AP11: of the tree, through which the running calls have recursed */
     struct link room;  /* AP9, AP10: the directory that was made for it; ino 0: none was */
     uint64_t set;      /* AP10: what change->set is here */
     bool aside;        /* the author's version of the set lies beside */

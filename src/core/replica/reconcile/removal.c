@@ -73,7 +73,9 @@ enum err may_go(struct replay *r, const struct link *link, uint32_t links, bool 
 enum err was_carried_off(struct replay *r, uint64_t dir, bool *yes)
 {
     *yes = false;
-    while (dir != FS_ROOT_INO && !MUTANT(apart_removes_moved)) {
+    if (MUTANT(apart_removes_moved))
+        return OK;
+    for (uint32_t level = 0; dir != FS_ROOT_INO && level < LEVELS_MOST; level++) {
         struct trace place;
         struct inode inode;
         enum err err = trace_get(r->ws, dir, TRACE_PLACE, &place);
@@ -216,7 +218,7 @@ static enum err each_entry(struct replay *r, uint64_t dir,
                            enum err (*visit)(struct replay *, uint64_t, const struct fs_entry *))
 {
     uint64_t from = 0;
-    for (bool end = false; !end;) {
+    for (bool end = r->levels >= LEVELS_MOST; !end;) {
         struct fs_op op = {.code = FS_READDIR, .ino = dir, .offset = from, .length = LISTED};
         enum err err = act_quietly(r, &op);
         struct fs_result list = r->result;
@@ -230,11 +232,13 @@ static enum err each_entry(struct replay *r, uint64_t dir,
             ws_want(r->ws,
                     trace_key(list.entries[i].attr.ino, TRACE_REROUTED | r->change->when.node));
         }
+        r->levels++;
         for (uint32_t i = 0; err == OK && i < list.entry_count; i++) {
             from = list.entries[i].cookie;
             if (!name_is_dot(list.entries[i].name) && !name_is_up(list.entries[i].name))
                 err = visit(r, dir, &list.entries[i]);
         }
+        r->levels--;
         if (err != OK)
             return err;
         end = list.end || !list.entry_count;

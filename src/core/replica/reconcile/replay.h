@@ -36,6 +36,9 @@
  *        it did to the tree is done. Both are told.
  *   AP10 Files that belong together are one part: when others have changed any of them, the whole
  *        set as its author has it lies beside, in a directory of its own.
+ *   AP11 A replay follows a tree for 2,048 levels at most, upwards or downwards: it is one commit,
+ *        and cannot be refused. A move or a set beyond them keeps nothing from being removed. What
+ *        needs more directories above it goes into one for what has no place left.
  */
 #ifndef PACTFS_REPLICA_APART_REPLAY_H
 #define PACTFS_REPLICA_APART_REPLAY_H

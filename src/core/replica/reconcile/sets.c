@@ -57,6 +57,8 @@ static enum err look_below(struct replay *r, uint64_t dir, uint32_t *looked, boo
 {
     struct fs_op op = {.code = FS_READDIR, .ino = dir, .length = LISTED};
     bool needs = false;
+    if (r->levels >= LEVELS_MOST)
+        return OK;
     enum err err = has_lost(r, dir, yes);
     note_need(&err, &needs);
     for (bool end = false; err == OK && !end && !*yes;) {
@@ -75,8 +77,10 @@ static enum err look_below(struct replay *r, uint64_t dir, uint32_t *looked, boo
             *yes = ++*looked > LOOKED;
             err = is_changed(r, entry->attr.ino, yes);
             note_need(&err, &needs);
+            r->levels++;
             if (err == OK && !*yes && (entry->attr.mode & FS_TYPE) == FS_DIR)
                 err = look_below(r, entry->attr.ino, looked, yes);
+            r->levels--;
             note_need(&err, &needs);
         }
         end = list.end || !list.entry_count;
@@ -431,7 +435,9 @@ enum err set_is_kept_above(struct replay *r, uint64_t dir, bool *yes)
 {
     enum err err = OK;
     *yes = false;
-    while (err == OK && !*yes && dir != FS_ROOT_INO && is_unnamed(r)) {
+    if (!is_unnamed(r))
+        return OK;
+    for (uint32_t i = 0; err == OK && !*yes && dir != FS_ROOT_INO && i < LEVELS_MOST; i++) {
         struct inode inode = {0};
         err = get_inode(r, dir, &inode);
         if (err == OK)
