@@ -154,6 +154,7 @@ PRIMARY = (
 # Of a replica manager, in histories that chance seldom makes: schedules by hand (tests/unit/replica/manager_test.c);
 # and of an agent's locks and leases (tests/unit/client/locks_test.c, leases_test.c), and of commits (tests/unit/txn/commit_test.c).
 BY_HAND = (
+    'owed_after_failed',
     'received_is_durable',
     'ack_before_durable',
     'stop_leaves_successor_alone',
@@ -386,7 +387,6 @@ JOURNEY = (
     'apart_counts_when_made',
     'owed_behind_answers',
     'owed_follows_others',
-    'owed_after_failed',
 )
 # Of replicas that all take changes (tests/unit/gossip).
 LAZY = (
