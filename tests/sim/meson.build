@@ -30,7 +30,7 @@ foreach name : ['two-phase-bank', 'two-phase-lists', 'timestamp-bank', 'timestam
     'quorum-everything5', 'quorum-sequences', 'quorum-places', 'quorum-slow', 'quorum-disks', 'quorum-locks', 'quorum-snapshots', 'gossip-sessions', 'gossip-registers', 'gossip-rules', 'gossip-leases', 'gossip-absence', 'bayou-rules',
     'cells-steps', 'cells-circle', 'cells-standby', 'cells-promotion', 'cells-contact', 'mirror-detour', 'primary-few-slots', 'primary-delegations', 'primary-backup-reads', 'primary-own-reads',
     'homes-restored', 'homes-restored-votes', 'homes-cloned', 'homes-old-registry', 'shutdown', 'shutdown-votes', 'shutdown-pair',
-    'rescue-views', 'rescue-votes', 'chunks-direct', 'tolerance-views', 'tolerance-votes', 'feed-failovers', 'feed-transactions', 'feed-votes',
+    'rescue-views', 'rescue-votes', 'chunks-direct', 'tolerance-views', 'tolerance-votes', 'tolerance-lag', 'feed-failovers', 'feed-transactions', 'feed-votes',
     'byzantine-write-back', 'byzantine-write-lists', 'primary-barrier', 'gossip-barrier', 'gossip-removal']
   primary += files('../../scenarios/' + name + '.scn')
 endforeach

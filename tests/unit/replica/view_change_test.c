@@ -315,7 +315,6 @@ static void proposal_from_before_a_fence_does_not_end_it(void **state)
     manager_pass(m, FAILOVER / 2);
     assert_int_equal(m->proposed.number, m->view.number + 1);
     manager_incarnation(m, FENCE_CLONE);
-    m->has_clone = true;
     manager_view(m, m->proposed.number, SELF, 1u << SELF); /* it was accepted long ago */
     manager_view(m, m->view.number + 1, 2, BOTH);
     manager_pass(m, HEARTBEAT);
