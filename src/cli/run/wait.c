@@ -344,6 +344,7 @@ static int wait_and_report(struct waiter *waiter)
     const int signal = await_result(waiter);
     if (signal < 0) {
         complain("cannot wait for job %s: %s. See: pactfs job list %s", job->id,
+                 /* NOLINTNEXTLINE(clang-analyzer-unix.Errno): no signal is negative */
                  errno == ENOENT ? "it was removed" : strerror(errno),
                  shell_word(job->queue->name));
         return EXIT_NO_RESULT;

@@ -96,7 +96,8 @@ static bool decode_line(char *line, struct fields *out)
     line[key_len] = 0;
     for (const char *from = value; *from; from++) {
         bool escaped = *from == '\\';
-        if (escaped && *++from != 'n' && *from != '\\')
+        from += escaped;
+        if (escaped && *from != 'n' && *from != '\\')
             return false;
         *to++ = (char)(escaped && *from == 'n' ? '\n' : *from);
     }

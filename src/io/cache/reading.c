@@ -257,8 +257,10 @@ static void start_load(struct reading *reading)
 void reading_tick(struct file_cache *cache)
 {
     const bool hung_before = cache->hung;
-    if (cache->storing && cache->store_ticks < HUNG_TICKS && ++cache->store_ticks == HUNG_TICKS)
-        cache->hung++;
+    if (cache->storing && cache->store_ticks < HUNG_TICKS) {
+        cache->store_ticks++;
+        cache->hung += cache->store_ticks == HUNG_TICKS;
+    }
     struct load *load = LIST_FIRST(&cache->loads);
     bool overdue = false;
     for (; load; load = LIST_NEXT(load, link))

@@ -83,7 +83,7 @@ bool mount_table_next(struct mount_table *table, struct mount_entry *entry)
     while (table->file && getline(&table->line, &table->room, table->file) >= 0)
         if (mount_entry_parse(table->line, entry))
             return true;
-    return false;
+    return false; /* NOLINT(clang-analyzer-unix.Malloc): mount_table_close frees the line */
 }
 
 void mount_table_close(struct mount_table *table)

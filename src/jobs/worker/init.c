@@ -158,7 +158,8 @@ static _Noreturn void exec_command(const struct init *init)
 static void start_command(struct init *init)
 {
     for (pid_t pid = 0; job_uses_criu(&init->job) && pid >= 0 && pid < INIT_JOB_PID - 1;) {
-        if ((pid = vfork()) == 0) /* NOLINT(clang-analyzer-security.insecureAPI.vfork) */
+        /* NOLINTNEXTLINE(clang-analyzer-security.insecureAPI.vfork,bugprone-unsafe-functions) */
+        if ((pid = vfork()) == 0)
             _exit(0);
         process_wait(pid);
     }

@@ -45,8 +45,10 @@ enum err agent_do(struct cluster_agent *agent, struct request *request)
     request->done = own_done;
     request->ctx = &over;
     cluster->own_over = &over;
-    if (executor->ops->execute(executor, request) ||
-        cluster_wait(cluster, none, cluster_run(cluster)->scenario->heal_ns))
+    const bool ended = executor->ops->execute(executor, request) ||
+                       cluster_wait(cluster, none, cluster_run(cluster)->scenario->heal_ns);
+    cluster->own_over = NULL;
+    if (ended)
         return request->err;
     remote_give_up(agent->stack.remote);
     return ERR_TIMEOUT;

@@ -11,7 +11,8 @@ struct world w;
 static void write_memory(struct unsent_region *region, size_t at, const void *data, size_t len)
 {
     (void)region;
-    if (w.writes_left && --w.writes_left)
+    w.writes_left -= w.writes_left > 0;
+    if (w.writes_left)
         memcpy(w.memory + at, data, len);
     else if (len > 8 && !w.mute) /* the fatal write is torn */
         memcpy(w.memory + at, data, len / 2);

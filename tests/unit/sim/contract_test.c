@@ -146,7 +146,7 @@ static void shipped_scenarios_have_legal_contracts(void **state)
     uint32_t count = 0;
     (void)state;
     assert_non_null(dir);
-    for (const struct dirent *entry; (entry = readdir(dir));) {
+    for (const struct dirent *entry; dir && (entry = readdir(dir));) {
         if (!strstr(entry->d_name, ".scn"))
             continue;
         struct scenario file = read_scenario(entry->d_name);

@@ -193,7 +193,7 @@ static void earlier_version_is_sent_no_segments(void **state)
     raw_packs = false;
     ENDS_UNTIL(transport_who(two->t, 3) != NULL);
     send_data(two, 3, 1);
-    while (have < sizeof heads) {
+    while (have < sizeof heads) { /* NOLINT(bugprone-sizeof-expression): it counts bytes */
         uv_run(&ends.loop, UV_RUN_NOWAIT);
         if (SSL_read_ex(raw.ssl, (uint8_t *)heads + have, sizeof heads - have, &got) == 1)
             have += got;
