@@ -537,29 +537,39 @@ See _docs/operate/quotas.md_.
 	Also spelled: quota list.
 
 	*--user* _USER_
-		all files of this user in the volume
+		all files of this user, or the default for users
 	*--group* _GROUP_
-		all files of this group in the volume
+		all files of this group, or the default for groups
 
 *pactfs quota set* _DIR_|_VOLUME_ [_SIZE_]
-	Set the quota of a directory tree, a user or a group. SIZE is like 500M, 10G or 2T. A call that would exceed a quota fails with EDQUOT. Existing files are counted while the volume stays in use. Root and the owner of the volume's root directory may set quotas.
+	Set the quota of a directory tree, a user or a group. SIZE is the hard limit, like 500M, 10G or 2T. A call that would exceed a quota fails with EDQUOT. The USER or GROUP default means all without a quota of their own. The command replaces the whole quota.
+
+	Existing files are counted while the volume stays in use. Root and the owner of the volume's root directory may set quotas.
 
 	Also spelled: quota create.
 
 	*--files* _N_
 		the most files
 	*--user* _USER_
-		all files of this user in the volume
+		all files of this user, or the default for users
 	*--group* _GROUP_
-		all files of this group in the volume
+		all files of this group, or the default for groups
+	*--soft* _SIZE_
+		a limit that may be exceeded for the grace period
+	*--soft-files* _N_
+		the same for files
+	*--grace* _DURATION_
+		the grace period (default: 7d)
+	*--history* _SIZE_
+		extra space for old versions (default: SIZE)
 
 *pactfs quota delete* _DIR_|_VOLUME_
 	Remove a quota.
 
 	*--user* _USER_
-		all files of this user in the volume
+		all files of this user, or the default for users
 	*--group* _GROUP_
-		all files of this group in the volume
+		all files of this group, or the default for groups
 
 ## snapshot
 

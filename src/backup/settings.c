@@ -22,9 +22,7 @@
 #include "io/whole_file.h"
 
 #define QUOTAS_MAX 30000u /* so that they fit a record */
-
-static const char *const quota_types[] = {
-    [QUOTA_USER] = "user", [QUOTA_GROUP] = "group", [QUOTA_DIRECTORY] = "directory"};
+#define QUOTA_TEXT 100u   /* bytes of JSON for one, unless it has terms */
 
 static json_t *ask_cell(const struct place *place, json_t *request)
 {
@@ -68,6 +66,19 @@ static json_t *collect_labels(const struct place *place, struct text *omitted)
     return labels;
 }
 
+static json_t *describe_quota(const struct quota_report *r)
+{
+    const struct quota_terms *terms = &r->terms;
+    const bool soft = terms->soft_bytes || terms->soft_files;
+    return json_pack(
+        "{s:s, s:o, s:o, s:o, s:o*, s:o*, s:o*, s:o*}", "type", quota_type_name(r->account.type),
+        "id", json_number(r->account.id), "bytes", json_number(r->limit_bytes), "files",
+        json_number(r->limit_files), "soft_bytes", soft ? json_number(terms->soft_bytes) : NULL,
+        "soft_files", soft ? json_number(terms->soft_files) : NULL, "grace_ms",
+        soft ? json_number(terms->grace_ms) : NULL, "history_bytes",
+        terms->history_bytes != QUOTA_UNSET ? json_number(terms->history_bytes) : NULL);
+}
+
 /* Sets `next` to the name of the following part, or to "". */
 static void add_quotas(json_t *quotas, struct bytes part, char next[64])
 {
@@ -78,11 +89,9 @@ static void add_quotas(json_t *quotas, struct bytes part, char next[64])
     for (char *rest = copy.data, *line; (line = strsep(&rest, "\n"));) {
         if (strncmp(line, "more ", 5) == 0)
             snprintf(next, 64, QUOTA_ATTRIBUTE_ALL "%.20s", line + 5);
-        else if (quota_read(bytes_from(line), &r) && (r.limit_bytes || r.limit_files))
-            json_array_append_new(
-                quotas, json_pack("{s:s, s:o, s:o, s:o}", "type", quota_types[r.account.type], "id",
-                                  json_number(r.account.id), "bytes", json_number(r.limit_bytes),
-                                  "files", json_number(r.limit_files)));
+        else if (quota_read(bytes_from(line), &r) && !r.inherited &&
+                 (r.limit_bytes || r.limit_files || quota_has_terms(&r.terms)))
+            json_array_append_new(quotas, describe_quota(&r));
     }
     text_free(&copy);
 }
@@ -105,6 +114,8 @@ static json_t *collect_quotas(struct source *source, struct text *omitted, bool 
         source_done(ask);
         err = json_array_size(quotas) > QUOTAS_MAX ? ERR_LIMIT : err;
     }
+    if (err == OK && json_dumpb(quotas, NULL, 0, JSON_COMPACT) > (size_t)QUOTAS_MAX * QUOTA_TEXT)
+        err = ERR_LIMIT;
     *too_many = err == ERR_LIMIT;
     if (err == OK || err == ERR_NOTSUP)
         return quotas;
@@ -273,17 +284,24 @@ int settings_apply_labels(const json_t *settings, const struct place *place)
 /* 0, or an errno. A directory may be younger than the state that the backup has. */
 static int apply_quota(const json_t *quota, const struct tree *tree, struct dir_cursor *cursor)
 {
-    char name[64] = QUOTA_ATTRIBUTE, value[64];
-    const char *type = answer_text(quota, "type");
-    unsigned long long id = answer_number(quota, "id");
-    bool of_directory = strcmp(type, quota_types[QUOTA_DIRECTORY]) == 0;
-    const struct tree_node *dir = bt_find(tree, of_directory ? id : FS_ROOT_INO);
+    char name[QUOTA_NAME_MAX], value[QUOTA_TEXT_MAX];
+    struct quota_account account = {QUOTA_USER, answer_number(quota, "id")};
+    while (strcmp(answer_text(quota, "type"), quota_type_name(account.type)) != 0)
+        if (account.type++ == QUOTA_DIRECTORY)
+            return ENOTSUP;
+    const struct tree_node *dir =
+        bt_find(tree, account.type == QUOTA_DIRECTORY ? account.id : FS_ROOT_INO);
     if (!dir || !dir->reached)
         return 0;
-    if (!of_directory)
-        snprintf(name, sizeof name, QUOTA_ATTRIBUTE ".%.8s.%llu", type, id);
-    snprintf(value, sizeof value, "bytes=%llu files=%llu", answer_number(quota, "bytes"),
-             answer_number(quota, "files"));
+    const struct quota_wish wish = {
+        answer_number(quota, "bytes"),
+        answer_number(quota, "files"),
+        {answer_number(quota, "soft_bytes"), answer_number(quota, "soft_files"),
+         answer_number(quota, "grace_ms"),
+         json_object_get(quota, "history_bytes") ? answer_number(quota, "history_bytes")
+                                                 : QUOTA_UNSET}};
+    quota_attribute_of(account, name);
+    quota_print_wish(&wish, value);
     int fd = dir_cursor_open(cursor, dir), error = fd < 0 ? errno : EBUSY;
     for (struct wait wait = {.interval_ms = 100, .deadline_ms = (uint64_t)CELL_WORK_MS};
          error == EBUSY && wait_next(&wait);) /* while the quota above it is being counted */

@@ -3,7 +3,8 @@
  * settings.h: what a backup holds beside files, as JSON in its first record:
  *
  *     {"contract": TEXT, "labels": {KEY: VALUE},
- *      "quotas": [{"type": "user" | "group" | "directory", "id": N, "bytes": N, "files": N}]}
+ *      "quotas": [{"type": "user" | "group" | "directory", "id": N, "bytes": N, "files": N,
+ *                  and perhaps "soft_bytes", "soft_files", "grace_ms", "history_bytes"}]}
  *
  * A directory's id is its inode. A member that could not be read is absent. The settings are those
  * at the time of the backup, also with --at: snapshots have none. snapshots.h adds a member.

@@ -15,16 +15,17 @@
 #include "admin/cell_client.h"
 #include "admin/own_grants.h"
 #include "cli/cli.h"
+#include "cli/ids.h"
 #include "cli/inode_paths.h"
 #include "cli/quota_place.h"
+#include "cli/quota_table.h"
 #include "core/base/assert.h"
+#include "core/contract/duration.h"
 #include "core/contract/size.h"
 #include "core/fs/quota.h"
-#include "core/metrics/shown.h"
 #include "io/os/volume_inode.h"
 
 #define VALUE_MAX 65536u
-#define NAME_MOST 64u
 #define DEEP_MOST 2048u /* directories in each other */
 
 static int explain_errno(const struct quota_place *place, int number, enum grant_need need)
@@ -57,65 +58,100 @@ static int explain_errno(const struct quota_place *place, int number, enum grant
 
 /* --- whom --- */
 
-static bool number_of(const char *word, uint32_t *id)
-{
-    char *end;
-    unsigned long long number = strtoull(word, &end, 10);
-    *id = (uint32_t)number;
-    return word[0] >= '0' && word[0] <= '9' && *end == 0 && number <= UINT32_MAX;
-}
-
-/* The attribute of the account that the options name. */
-static int choose(const struct arguments *arguments, char name[NAME_MOST])
+/* The attribute of the account that the options name. A real user may be called "default". */
+static int choose(const struct arguments *arguments, char name[QUOTA_NAME_MAX])
 {
     const char *user = option_value(arguments, "--user");
     const char *group = option_value(arguments, "--group");
-    uint32_t id;
-    snprintf(name, NAME_MOST, "%s", QUOTA_ATTRIBUTE);
+    const char *word = user ? user : group;
+    uint32_t id = QUOTA_DEFAULT_ID;
     if (user && group) {
         complain("--user and --group are two quotas: set one after the other");
         return EXIT_USAGE;
     }
-    const struct passwd *passwd = user ? getpwnam(user) : NULL;
-    const struct group *entry = group ? getgrnam(group) : NULL;
-    if (passwd)
-        id = passwd->pw_uid;
-    else if (entry)
-        id = entry->gr_gid;
-    else if ((user || group) && !number_of(user ? user : group, &id))
-        return complain("this machine knows no %s '%s'; give its numeric ID instead",
-                        user ? "user" : "group", user ? user : group);
-    if (user || group)
-        snprintf(name, NAME_MOST, "%s%u", user ? QUOTA_ATTRIBUTE_USER : QUOTA_ATTRIBUTE_GROUP, id);
+    const bool is_default =
+        word && (strcmp(word, "4294967295") == 0 ||
+                 (strcmp(word, "default") == 0 && (user ? !getpwnam(word) : !getgrnam(word))));
+    if (word && !is_default && !id_parse(user ? ID_USER : ID_GROUP, word, &id))
+        return EXIT_FAILED;
+    const enum quota_type type = user ? QUOTA_USER : group ? QUOTA_GROUP : QUOTA_DIRECTORY;
+    quota_attribute_of((struct quota_account){type, id}, name);
     return EXIT_DONE;
 }
 
 /* --- set and remove --- */
 
+/* `word` may be NULL. False after saying what is wrong. */
+static bool parse_size(const char *word, uint64_t *bytes)
+{
+    if (word && strcmp(word, "0") == 0) {
+        *bytes = 0;
+    } else if (word && !size_parse(word, bytes)) {
+        complain("'%s' is not a size; write it like 500M, 10G or 2T", word);
+        return false;
+    }
+    return true;
+}
+
+static bool parse_wish(const struct arguments *arguments, struct quota_wish *wish)
+{
+    const char *grace = option_value(arguments, "--grace");
+    struct quota_terms *terms = &wish->terms;
+    uint64_t grace_ns = QUOTA_GRACE_MS * DURATION_MS;
+    *wish = (struct quota_wish){.terms = QUOTA_NO_TERMS};
+    if (grace && !duration_parse(grace, &grace_ns)) {
+        complain("'%s' is not a grace period; write it like 12h or 7d, up to 366d", grace);
+        return false;
+    }
+    terms->grace_ms = grace_ns / DURATION_MS;
+    return option_number(arguments, &(struct option_range){"--files", 1, QUOTA_MOST},
+                         &wish->files) &&
+           option_number(arguments, &(struct option_range){"--soft-files", 1, QUOTA_MOST},
+                         &terms->soft_files) &&
+           parse_size(arguments->words[1], &wish->bytes) &&
+           parse_size(option_value(arguments, "--soft"), &terms->soft_bytes) &&
+           parse_size(option_value(arguments, "--history"), &terms->history_bytes);
+}
+
+static bool check_wish(const struct arguments *arguments, const struct quota_wish *wish)
+{
+    const struct quota_terms *terms = &wish->terms;
+    const bool soft = terms->soft_bytes || terms->soft_files;
+    if (!wish->bytes && !wish->files && !soft)
+        complain("name a limit: pactfs quota set %s 10G, or --files 100000, or both",
+                 arguments->words[0]);
+    else if ((wish->bytes && terms->soft_bytes > wish->bytes) ||
+             (wish->files && terms->soft_files > wish->files))
+        complain("a soft limit cannot be above the hard one; lower it, or raise the hard limit");
+    else if (option_given(arguments, "--grace") && !soft)
+        complain("--grace is the time above a soft limit; add --soft or --soft-files");
+    else if (terms->history_bytes != QUOTA_UNSET && !wish->bytes)
+        complain("--history adds to the hard limit; give a SIZE too");
+    else
+        return true;
+    return false;
+}
+
 static int set(const struct arguments *arguments, const struct quota_place *place)
 {
-    char name[NAME_MOST], value[NAME_MOST];
-    const char *size = arguments->words[1];
-    uint64_t bytes = 0, files = 0;
-    const struct option_range range = {"--files", 1, QUOTA_MOST};
+    char name[QUOTA_NAME_MAX], value[QUOTA_TEXT_MAX];
+    struct quota_wish wish;
+    struct store_error why;
     int code = choose(arguments, name);
     if (code != EXIT_DONE)
         return code;
-    if (!option_number(arguments, &range, &files))
+    if (!parse_wish(arguments, &wish) || !check_wish(arguments, &wish))
         return EXIT_USAGE;
-    if (size && !size_parse(size, &bytes)) {
-        complain("'%s' is not a size; write it like 500M, 10G or 2T", size);
-        return EXIT_USAGE;
+    if (quota_place_set(place, name, quota_print_wish(&wish, value)) != 0) {
+        const int number = errno;
+        if ((number == EINVAL || number == EOPNOTSUPP) &&
+            (quota_has_terms(&wish.terms) || strstr(name, "default")) &&
+            quota_place_offers(place, &why) == OK)
+            return complain("default quotas, soft limits and --history need this release on the "
+                            "mount and on every replica, and one is older or does not answer. "
+                            "See: pactfs node list");
+        return explain_errno(place, number, NEED_NO_SQUASH);
     }
-    if (!bytes && !files) {
-        complain("name a limit: pactfs quota set %s 10G, or --files 100000, or both",
-                 arguments->words[0]);
-        return EXIT_USAGE;
-    }
-    snprintf(value, sizeof value, "bytes=%llu files=%llu", (unsigned long long)bytes,
-             (unsigned long long)files);
-    if (quota_place_set(place, name, value) != 0)
-        return explain_errno(place, errno, NEED_NO_SQUASH);
     if (option_given(arguments, "--json"))
         print_json(json_pack("{s:b}", "ok", 1));
     return EXIT_DONE;
@@ -123,7 +159,7 @@ static int set(const struct arguments *arguments, const struct quota_place *plac
 
 static int remove_limit(const struct arguments *arguments, const struct quota_place *place)
 {
-    char name[NAME_MOST];
+    char name[QUOTA_NAME_MAX];
     int code = choose(arguments, name);
     if (code != EXIT_DONE)
         return code;
@@ -142,21 +178,17 @@ struct listing {
     const struct quota_place *place;
     bool json;
     json_t *accounts;
-    struct table table;
+    struct quota_table table;
     struct inode_paths paths;
     bool counting;    /* directories */
     uint32_t counted; /* of what users and groups have, in percent */
 };
 
-static const char *owner_name(const struct quota_account *account, char buf[NAME_MOST])
+static const char *owner_name(struct quota_account account, char buf[ID_NAME_MAX])
 {
-    const struct passwd *user = account->type == QUOTA_USER ? getpwuid((uid_t)account->id) : NULL;
-    const struct group *group = account->type == QUOTA_GROUP ? getgrgid((gid_t)account->id) : NULL;
-    if (user || group)
-        snprintf(buf, NAME_MOST, "%s", user ? user->pw_name : group->gr_name);
-    else
-        snprintf(buf, NAME_MOST, "%llu", (unsigned long long)account->id);
-    return buf;
+    return quota_is_default(account) ? "default"
+                                     : id_name(account.type == QUOTA_USER ? ID_USER : ID_GROUP,
+                                               (uint32_t)account.id, buf);
 }
 
 /* What lies in the directory `above`, so that nobody is asked for each of it. */
@@ -178,7 +210,7 @@ static void note_siblings(struct listing *l, struct inode_path *above)
 /* For those who may know; NULL: they may not, or it is gone. */
 static const char *directory_path(struct listing *l, uint64_t ino, unsigned depth)
 {
-    char name[NAME_MOST], value[FS_NAME_MAX + 32], *end;
+    char name[QUOTA_NAME_MAX], value[FS_NAME_MAX + 32], *end;
     const struct inode_path *known = inode_paths_find(&l->paths, ino);
     if (known)
         return known->path;
@@ -196,62 +228,24 @@ static const char *directory_path(struct listing *l, uint64_t ino, unsigned dept
     return path;
 }
 
-static void add_limit(json_t *json, const char *key, uint64_t limit)
-{
-    json_object_set_new(json, key, limit ? json_integer((json_int_t)limit) : json_null());
-}
-
-static void add_json(struct listing *l, const struct quota_report *r, const char *name)
-{
-    static const char *const types[] = {
-        [QUOTA_USER] = "user", [QUOTA_GROUP] = "group", [QUOTA_DIRECTORY] = "directory"};
-    json_t *json =
-        json_pack("{s:s, s:I, s:I, s:I, s:I}", "type", types[r->account.type], "id",
-                  (json_int_t)r->account.id, "used_bytes", (json_int_t)r->used_bytes, "used_files",
-                  (json_int_t)r->used_files, "counted_percent", (json_int_t)r->counted);
-    json_t *text = json_string(name); /* none for bytes that are not UTF-8 */
-    json_object_set_new(json, "name", text ? text : json_null());
-    add_limit(json, "limit_bytes", r->limit_bytes);
-    add_limit(json, "limit_files", r->limit_files);
-    json_array_append_new(l->accounts, json);
-}
-
-static void add_row(struct listing *l, const struct quota_report *r, const char *name)
-{
-    char used[32], limit[32];
-    struct text who = {0};
-    bool owner = r->account.type != QUOTA_DIRECTORY;
-    text_add(&who, "%s", r->account.type == QUOTA_GROUP ? "group " : owner ? "user " : "");
-    text_add_shown(&who, bytes_from(name)); /* users name directories */
-    table_cell(&l->table, "%s", text_string(&who));
-    text_free(&who);
-    table_cell(&l->table, "%s", print_bytes(r->used_bytes, used, sizeof used));
-    table_cell(&l->table, "%s",
-               r->limit_bytes ? print_bytes(r->limit_bytes, limit, sizeof limit) : "");
-    table_cell(&l->table, "%llu", (unsigned long long)r->used_files);
-    if (r->limit_files)
-        table_cell(&l->table, "%llu", (unsigned long long)r->limit_files);
-    else
-        table_cell(&l->table, "%s", "");
-    if (owner)
-        l->counted = r->counted;
-    else
-        l->counting |= r->counted < 100;
-}
-
 /* Groups without a limit are in the answer for programs only. */
 static void add(struct listing *l, const struct quota_report *r)
 {
-    char buf[NAME_MOST];
+    char buf[ID_NAME_MAX];
     bool directory = r->account.type == QUOTA_DIRECTORY;
     const char *path = directory ? directory_path(l, r->account.id, 0) : NULL;
     const char *name = path        ? path[0] ? path : "/"
                        : directory ? "this directory, or one above"
-                                   : owner_name(&r->account, buf);
+                                   : owner_name(r->account, buf);
     if (l->json)
-        add_json(l, r, name);
-    else if (r->account.type != QUOTA_GROUP || r->limit_bytes || r->limit_files)
-        add_row(l, r, name);
+        json_array_append_new(l->accounts, quota_json(r, name));
+    else if (r->account.type != QUOTA_GROUP || r->limit_bytes || r->limit_files ||
+             quota_has_terms(&r->terms))
+        quota_table_add(&l->table, r, name);
+    if (directory)
+        l->counting |= r->counted < 100;
+    else
+        l->counted = r->counted;
 }
 
 /* One account, if it has a record. Returns an errno; ENODATA: there is none. */
@@ -283,7 +277,7 @@ static void add_lines(struct listing *l, char *lines, char next[24])
 /* All of them. Returns an errno. */
 static int add_all(struct listing *l)
 {
-    char name[NAME_MOST], next[24] = "0", *value = allocated(malloc(VALUE_MAX + 1));
+    char name[QUOTA_NAME_MAX], next[24] = "0", *value = allocated(malloc(VALUE_MAX + 1));
     int number = 0;
     while (!number && next[0]) {
         snprintf(name, sizeof name, "%s%s", QUOTA_ATTRIBUTE_ALL, next);
@@ -298,7 +292,7 @@ static int add_all(struct listing *l)
 
 static int add_own(struct listing *l)
 {
-    char name[NAME_MOST];
+    char name[QUOTA_NAME_MAX];
     snprintf(name, sizeof name, "%s%u", QUOTA_ATTRIBUTE_USER, geteuid());
     int number = add_one(l, QUOTA_ATTRIBUTE);
     if (number && number != ENODATA)
@@ -309,14 +303,13 @@ static int add_own(struct listing *l)
 
 static void print_listing(struct listing *l)
 {
-    static const char *const heads[] = {"WHO", "USES", "OF", "FILES", "OF"};
     struct store_error why;
     if (l->json) {
         print_json(json_pack("{s:b, s:O}", "ok", 1, "accounts", l->accounts));
         return;
     }
     if (l->table.count)
-        table_print(&l->table, heads);
+        quota_table_print(&l->table);
     else if (quota_place_offers(l->place, &why) != OK)
         puts(why.text);
     else
@@ -332,9 +325,8 @@ static int show(const struct arguments *arguments, const struct quota_place *pla
     struct listing l = {.place = place,
                         .json = option_given(arguments, "--json"),
                         .accounts = json_array(),
-                        .table = {.columns = 5},
                         .counted = 100};
-    char name[NAME_MOST];
+    char name[QUOTA_NAME_MAX];
     int number, code = choose(arguments, name);
     if (code != EXIT_DONE) {
         json_decref(l.accounts);
@@ -348,6 +340,7 @@ static int show(const struct arguments *arguments, const struct quota_place *pla
         code = explain_errno(place, number, NEED_WHOLE_VOLUME);
     else
         print_listing(&l);
+    quota_table_free(&l.table);
     inode_paths_free(&l.paths);
     json_decref(l.accounts);
     return code;

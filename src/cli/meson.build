@@ -66,6 +66,7 @@ cli_sources += files(
   'paths_now.c',
   'ids.c',
   'quota_place.c',
+  'quota_table.c',
   'restore_snapshots.c',
   'restore_volume.c',
   'revoke_machine.c',

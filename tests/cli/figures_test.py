@@ -209,7 +209,7 @@ class Figures(volume.Case):
         self.assertGreater(found['pactfs_replica_request_duration_seconds_count', 'volume="work",request="change"'], 0)
         self.assertGreater(found['pactfs_registry_request_duration_seconds_count', 'request="change"'], 0)
         gone = {name for name in self.listed - self.seen if not name.startswith(('pactfs_volume_replica_', 'pactfs_volume_chunk', 'pactfs_cache_',
-                                                                                   'pactfs_volume_standby_'))}
+                                                                                   'pactfs_volume_standby_', 'pactfs_volume_quotas', 'pactfs_quota_'))}
         self.assertEqual(gone, set(), 'the document lists what there is not')
         self.hang(env)
         self.assertIn('2 processes', self.good('log', self.home, '--slow', '1s', env=env))

@@ -89,6 +89,20 @@ class Quota(volume.Case):
         self.counted(self.mount)
         self.assertIn('no quotas', self.good('quota', 'show', self.mount))
 
+    def test_df_shows_the_tightest_limit(self):
+        def df(*names):
+            space = os.statvfs(self.path(*names))
+            return space.f_blocks * space.f_frsize, space.f_bavail * space.f_frsize, space.f_files, space.f_favail
+        os.makedirs(self.path('team', 'mail'))
+        self.assertEqual(df()[2:], (0, 0))
+        self.good('quota', 'set', self.path('team', 'mail'), '--files', '1000')
+        self.good('quota', 'set', self.path('team'), '50M', '--files', '10')
+        self.good('quota', 'set', self.mount, '8M')
+        self.write(MIB, 'file')
+        self.counted(self.mount)
+        self.assertEqual(df(), (8 * MIB, 7 * MIB, 0, 0))
+        self.assertEqual(df('team', 'mail'), (8 * MIB, 7 * MIB, 10, 8))
+
     def test_many_directories(self):
         """Their paths are found together, and named as they are."""
         made = [f'/home/{name}/data' for name in 'abcdef'] + [f'/home/{name}' for name in 'uvwxyz'] + ['/home/two\nlines']
@@ -121,6 +135,10 @@ class Quota(volume.Case):
         self.bad('quota', 'set', self.mount, '1G', '--user', 'nobody-here', says=['no user'])
         self.bad('quota', 'set', self.mount, '1G', '--user', '1', '--group', '1', code=2, says=['two quotas'])
         self.bad('quota', 'set', self.top, '1G', says=['in no mounted volume'])
+        self.bad('quota', 'set', self.mount, '1G', '--soft', '2G', code=2, says=['above the hard one'])
+        self.bad('quota', 'set', self.mount, '1G', '--grace', '1d', code=2, says=['add --soft'])
+        self.bad('quota', 'set', self.mount, '--soft', '1G', '--grace', 'long', code=2, says=['not a grace period'])
+        self.bad('quota', 'set', self.mount, '--files', '9', '--history', '1G', code=2, says=['give a SIZE'])
         self.bad('quota', 'show', 'nothing', says=["no volume 'nothing'"])
         self.bad('quota', 'delete', self.mount, says=['no such quota'])
         self.bad('quota', 'sett', self.mount, '1G', code=2, says=['did you mean', 'quota set'])

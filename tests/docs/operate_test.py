@@ -227,6 +227,7 @@ class Operate(site.Case):
         alpha, = self.open_page('quotas', 'alpha')
         os.mkdir(self.work(alpha, 'replicas=1') + '/films')
         self.assertRegex(self.through(alpha, 'pactfs quota show'), r'/films +0 bytes +100 GiB')
+        self.assertRegex(self.through(alpha, 'pactfs quota show'), r'user default +- +50.0 GiB .* 40.0 GiB +3d')
 
     def test_snapshots(self):
         alpha, = self.open_page('snapshots', 'alpha')

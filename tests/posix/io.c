@@ -174,7 +174,7 @@ static void statistics(void)
     CHECK(v.f_bsize >= 512 && v.f_blocks > 0);
     CHECK(v.f_bfree <= v.f_blocks && v.f_bavail <= v.f_bfree);
     SAME(v.f_namemax, 255);
-    CHECK(v.f_files > 0 && v.f_ffree <= v.f_files);
+    CHECK(v.f_ffree <= v.f_files); /* both are 0 where inodes have no limit */
 }
 
 static void two_descriptors_agree(void)

@@ -11,7 +11,7 @@ from harness import site
 class Settings(site.Case):
     def settings(self, node, name):
         shown = node.json('volume', 'show', name)
-        quotas = {(row['type'], row['name'], row['limit_bytes'], row['limit_files'])
+        quotas = {(row['type'], row['name'], row['limit_bytes'], row['limit_files'], row['soft_bytes'], row['grace_ms'], row['limit_history_bytes'])
                   for row in node.json('quota', 'show', name)['accounts'] if row['limit_bytes'] or row['limit_files']}
         return shown['contract'], shown['labels'], quotas
 
@@ -40,12 +40,13 @@ class Settings(site.Case):
         node.run('quota', 'set', f'{where}/outer/inner', '1M')  # less than it holds
         node.run('quota', 'set', f'{where}/outer', '--files', 50)
         node.run('quota', 'set', where, '--user', 4321, '3G')
+        node.run('quota', 'set', where, '--user', 'default', '2G', '--soft', '1G', '--grace', '3d', '--history', '0')
         node.run('backup', 'create', 'v', target)
         node.run('volume', 'label', 'v', 'team=physics')
         self.wait_for('the label is known', lambda: self.settings(node, 'v')[1])
         self.assertNotIn('nothing has changed', node.run('backup', 'create', 'v', target, '--keep', 1).stdout)
         wanted = self.settings(node, 'v')
-        self.assertEqual(len(wanted[2]), 3)
+        self.assertEqual(len(wanted[2]), 4)
 
         node.run('backup', 'restore', target, self.path('created'), '--create', 'created')
         self.assertEqual(site.read(self.path('created/outer/inner/file')), bytes(2 << 20))

@@ -4,9 +4,9 @@
  */
 #include "cli/commands/table.h"
 
-#define USER_OR_GROUP                                               \
-    FLAG("--user", "USER", "all files of this user in the volume"), \
-        FLAG("--group", "GROUP", "all files of this group in the volume")
+#define USER_OR_GROUP                                                           \
+    FLAG("--user", "USER", "all files of this user, or the default for users"), \
+        FLAG("--group", "GROUP", "all files of this group, or the default for groups")
 
 static const struct verb verbs[] = {
     {.name = "show list",
@@ -21,12 +21,18 @@ static const struct verb verbs[] = {
     {.name = "set create",
      .words = "DIR|VOLUME [SIZE]",
      .summary = "set the quota of a directory tree, a user or a group",
-     .text = "SIZE is like 500M, 10G or 2T. A call that would exceed a quota fails with EDQUOT. "
-             "Existing files are counted while the volume stays in use. Root and the owner of the "
-             "volume's root directory may set quotas.",
-     .flags = FLAGS(FLAG("--files", "N", "the most files"), USER_OR_GROUP),
-     .examples = "pactfs quota set ~/work/films 100G\n"
-                 "pactfs quota set work --user anna 10G --files 100000",
+     .text = "SIZE is the hard limit, like 500M, 10G or 2T. A call that would exceed a quota fails "
+             "with EDQUOT. The USER or GROUP default means all without a quota of their own. The "
+             "command replaces the whole quota.",
+     .details = "Existing files are counted while the volume stays in use. Root and the owner of "
+                "the volume's root directory may set quotas.",
+     .flags = FLAGS(FLAG("--files", "N", "the most files"), USER_OR_GROUP,
+                    FLAG("--soft", "SIZE", "a limit that may be exceeded for the grace period"),
+                    FLAG("--soft-files", "N", "the same for files"),
+                    FLAG("--grace", "DURATION", "the grace period (default: 7d)"),
+                    FLAG("--history", "SIZE", "extra space for old versions (default: SIZE)")),
+     .examples = "pactfs quota set ~/work/films 100G --files 100000\n"
+                 "pactfs quota set home --user default 50G --soft 40G",
      .run = command_quota_set},
     {.name = "delete",
      .words = "DIR|VOLUME",

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "core/fs/check_private.h"
+#include "core/fs/quota_state.h"
 
 void check_quota_name(node *dir, const node *child)
 {
@@ -42,6 +43,17 @@ static bool read_account(struct fs_check *check, struct quota_account account, b
     return quota_limit_decode(value, &a->limit);
 }
 
+static bool read_annex(const struct object_key *key, struct bytes value)
+{
+    struct quota_terms terms;
+    struct quota_standing standing;
+    enum quota_annex part;
+    const enum quota_type type = quota_annex_of(key, &part).type;
+    return type >= QUOTA_USER && type <= QUOTA_DIRECTORY &&
+           (part == QUOTA_TERMS ? quota_terms_decode(value, &terms)
+                                : quota_standing_decode(value, &standing));
+}
+
 void check_quota_record(struct fs_check *check, const struct object_key *key, struct bytes value)
 {
     bool use, good = false;
@@ -50,7 +62,10 @@ void check_quota_record(struct fs_check *check, const struct object_key *key, st
     node *dir;
     switch (account.type) {
     case QUOTA_HEAD:
-        good = check->counts = quota_head_decode(value, &check->head);
+        if (quota_is_annex(key))
+            good = read_annex(key, value);
+        else
+            good = check->counts = quota_head_decode(value, &check->head);
         break;
     case QUOTA_MARK:
         good = quota_mark_decode(value, &from);
@@ -88,17 +103,12 @@ static struct fs_check_account *find_account(struct fs_check *check, enum quota_
     return a && a->account.type == type && a->account.id == id ? a : NULL;
 }
 
-static const char *type_name(enum quota_type type)
-{
-    return type == QUOTA_USER ? "user" : type == QUOTA_GROUP ? "group" : "directory";
-}
-
 static void count_for(struct fs_check *check, enum quota_type type, uint64_t id, const node *n)
 {
     struct fs_check_account *a = find_account(check, type, id);
     if (!a) {
         check_report(check, "inode %" PRIu64 " counts for %s %" PRIu64 ", which has no record",
-                     n->ino, type_name(type), id);
+                     n->ino, quota_type_name(type), id);
         return;
     }
     a->found.pages += n->pages;
@@ -122,7 +132,7 @@ static void count_node(struct fs_check *check, const node *n)
 static void judge_account(struct fs_check *check, const struct fs_check_account *a)
 {
     bool owner = a->account.type != QUOTA_DIRECTORY;
-    const char *name = type_name(a->account.type);
+    const char *name = quota_type_name(a->account.type);
     if (owner && check->head.ending)
         return; /* what is left of uses goes */
     if (a->use.pages != a->found.pages)

@@ -24,6 +24,7 @@
 #include "core/base/err.h"
 #include "core/env/env.h"
 #include "core/lock/lock.h"
+#include "core/store/policy.h"
 #include "core/txn/workspace.h"
 
 #define FS_ROOT_INO    1u
@@ -39,8 +40,9 @@
 
 struct fs_volume {
     uint64_t salt; /* of the hashes of names, so that nobody can make them collide; never changes */
-    uint32_t trim_max; /* in the place of FS_TRIM_MAX, 16 to WS_SCAN_MAX; or 0 */
-    bool versioned;    /* changes are counted: VS4 of version.h */
+    uint32_t trim_max;               /* in the place of FS_TRIM_MAX, 16 to WS_SCAN_MAX; or 0 */
+    bool versioned;                  /* changes are counted: VS4 of version.h */
+    struct version_window retention; /* for reports of quotas; only a replica knows it */
 };
 
 struct fs_cred {

@@ -21,6 +21,8 @@
  *   Q4  Uses change in the same record as the inodes (replica/quota_use.c). Nothing else writes
  *       them, but who counts (replica/quota_work.c).
  *
+ * Defaults, soft limits and old versions are in quota_state.h.
+ *
  * All this lies in objects of kind SESSION, which no agent has leases on and of which no versions
  * are kept. To versions without limits they look like a session that nobody uses: as primaries
  * those remove it, instead of leaving uses that are wrong.
@@ -30,10 +32,12 @@
 
 #include "core/fs/inode.h"
 
-#define QUOTA_SESSION (UINT64_MAX >> 1) /* the greatest number that a session can have */
-#define QUOTA_IDS     (UINT64_C(1) << 56)
-#define QUOTA_BYTES   40u   /* of a record, at most */
-#define QUOTA_NESTED  4096u /* limits within each other; more must be a ring */
+#define QUOTA_SESSION    (UINT64_MAX >> 1) /* the greatest number that a session can have */
+#define QUOTA_IDS        (UINT64_C(1) << 52)
+#define QUOTA_BYTES      40u        /* of a record, at most */
+#define QUOTA_NESTED     4096u      /* limits within each other; more must be a ring */
+#define QUOTA_DEFAULT_ID UINT32_MAX /* as a user or a group; no file can have it */
+#define QUOTA_UNSET      UINT64_MAX
 
 enum quota_type {
     QUOTA_HEAD,
@@ -55,6 +59,19 @@ struct quota_limit {
     bool ending; /* it was taken away; what belonged to the directory is about to leave it */
 };
 
+struct quota_terms {
+    uint64_t soft_bytes, soft_files; /* 0: none */
+    uint64_t grace_ms;
+    uint64_t history_bytes; /* the allowance for old versions; QUOTA_UNSET: as the hard limit */
+};
+#define QUOTA_NO_TERMS ((struct quota_terms){.history_bytes = QUOTA_UNSET})
+#define QUOTA_GRACE_MS (UINT64_C(7) * 24 * 3600 * 1000) /* unless another is given */
+
+static inline bool quota_has_terms(const struct quota_terms *terms)
+{
+    return terms->soft_bytes || terms->soft_files || terms->history_bytes != QUOTA_UNSET;
+}
+
 struct quota_use {
     uint64_t pages, files;
 };
@@ -64,6 +81,17 @@ struct quota_head {
     uint64_t last;    /* the greatest inode when counting began; 0: it has not */
     bool ending;      /* the uses of users and groups are removed, and counted anew if need be */
 };
+
+static inline bool quota_same_account(struct quota_account a, struct quota_account b)
+{
+    return a.type == b.type && a.id == b.id;
+}
+
+static inline bool quota_is_default(struct quota_account account)
+{
+    return (account.type == QUOTA_USER || account.type == QUOTA_GROUP) &&
+           account.id == QUOTA_DEFAULT_ID;
+}
 
 static inline struct object_key quota_key(enum quota_type type, uint64_t id, bool use)
 {
@@ -126,23 +154,40 @@ bool quota_mark_decode(struct bytes value, uint64_t *from);
 struct quota_report {
     struct quota_account account;
     uint64_t used_bytes, used_files, limit_bytes, limit_files;
-    uint64_t left_bytes, left_files; /* here, and in what is above */
-    uint32_t counted;                /* percent */
+    uint64_t left_bytes, left_files;   /* here, and in what is above */
+    uint64_t least_bytes, least_files; /* the smallest limits in force, likewise */
+    uint32_t counted;                  /* percent */
+    struct quota_terms terms;
+    uint64_t used_history;  /* QUOTA_UNSET: it is not counted */
+    uint64_t grace_left_ms; /* QUOTA_UNSET: no grace period runs */
+    uint64_t inherited;     /* 1: the quota is the default */
 };
-#define QUOTA_TEXT_MAX 320u
+#define QUOTA_TEXT_MAX 576u
 
+/* "user", "group" or "directory". */
+const char *quota_type_name(enum quota_type type);
 /* One line without its end; returns its length. */
 size_t quota_print(const struct quota_report *report, char out[QUOTA_TEXT_MAX]);
 /* False: it is none. */
 bool quota_read(struct bytes line, struct quota_report *out);
-/* "bytes=1073741824 files=0": what is set. False: it is not understood. */
+
+/* What is set. */
+struct quota_wish {
+    uint64_t bytes, files;
+    struct quota_terms terms;
+};
 #define QUOTA_MOST (UINT64_C(1) << 60)
-bool quota_read_wish(struct bytes value, struct quota_limit *out);
+bool quota_terms_sound(const struct quota_terms *terms);
+/* "bytes=1073741824 files=0". With terms the keys are hard_bytes and hard_files, so that release
+ * 0.6 refuses the wish, and does not set half of it. Returns `out`. */
+const char *quota_print_wish(const struct quota_wish *wish, char out[QUOTA_TEXT_MAX]);
+/* False: it is not understood, or contradicts itself. */
+bool quota_read_wish(struct bytes value, struct quota_wish *out);
 
 /* --- attributes through which limits are set and asked for --- */
 
 #define QUOTA_ATTRIBUTE       "system.pactfs.limit"       /* of the directory that it counts for */
-#define QUOTA_ATTRIBUTE_USER  "system.pactfs.limit.user." /* and a uid */
+#define QUOTA_ATTRIBUTE_USER  "system.pactfs.limit.user." /* and a uid, or "default" */
 #define QUOTA_ATTRIBUTE_GROUP "system.pactfs.limit.group."
 /* All accounts, one a line: behind "more" stands what follows "." to ask for the next. Only for
  * those who may set limits. */
@@ -151,6 +196,9 @@ bool quota_read_wish(struct bytes value, struct quota_limit *out);
  * Likewise. */
 #define QUOTA_ATTRIBUTE_NAME "system.pactfs.name."
 
+#define QUOTA_NAME_MAX 64u
+/* The attribute of a user or a group, or of any directory. Returns `out`. */
+const char *quota_attribute_of(struct quota_account account, char out[QUOTA_NAME_MAX]);
 bool quota_is_attribute(struct bytes name);
 /* The account whose attribute the operation names; of type HEAD if it names none. */
 struct quota_account quota_account_named(const struct fs_op *op);

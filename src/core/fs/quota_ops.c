@@ -8,9 +8,9 @@
 #include <stdlib.h>
 
 #include "core/fs/dir.h"
-#include "core/fs/quota.h"
+#include "core/fs/quota_state.h"
 
-#define LIST_OBJECTS 250u /* a value has 64 KiB at most */
+#define LIST_OBJECTS 110u /* a value has 64 KiB at most */
 
 /* --- which account, and who may --- */
 
@@ -23,6 +23,11 @@ static bool begins(struct bytes name, const char *prefix)
 bool quota_is_attribute(struct bytes name)
 {
     return begins(name, "system.pactfs.");
+}
+
+static bool is_named(struct bytes name, const char *text)
+{
+    return name.len == strlen(text) && begins(name, text);
 }
 
 /* The number behind the prefix, and nothing else. */
@@ -41,8 +46,12 @@ static bool number_behind(struct bytes name, const char *prefix, int base, uint6
 struct quota_account quota_account_named(const struct fs_op *op)
 {
     struct quota_account account = {QUOTA_HEAD, 0};
-    if (begins(op->name, QUOTA_ATTRIBUTE) && op->name.len == strlen(QUOTA_ATTRIBUTE))
+    if (is_named(op->name, QUOTA_ATTRIBUTE))
         account = (struct quota_account){QUOTA_DIRECTORY, op->ino};
+    else if (is_named(op->name, QUOTA_ATTRIBUTE_USER "default"))
+        account = (struct quota_account){QUOTA_USER, QUOTA_DEFAULT_ID};
+    else if (is_named(op->name, QUOTA_ATTRIBUTE_GROUP "default"))
+        account = (struct quota_account){QUOTA_GROUP, QUOTA_DEFAULT_ID};
     else if (number_behind(op->name, QUOTA_ATTRIBUTE_USER, 10, &account.id))
         account.type = QUOTA_USER;
     else if (number_behind(op->name, QUOTA_ATTRIBUTE_GROUP, 10, &account.id))
@@ -126,7 +135,7 @@ static void put_head(struct fs_call *call, const struct quota_head *head)
 
 /* --- setting --- */
 
-static enum err set_directory(struct fs_call *call, const struct quota_limit *wish)
+static enum err set_directory(struct fs_call *call, const struct quota_wish *wish)
 {
     struct quota_account account = {QUOTA_DIRECTORY, call->op->ino};
     struct quota_limit limit;
@@ -157,7 +166,7 @@ static enum err set_directory(struct fs_call *call, const struct quota_limit *wi
 }
 
 static enum err set_owner(struct fs_call *call, struct quota_account account,
-                          const struct quota_limit *wish)
+                          const struct quota_wish *wish)
 {
     struct quota_head head;
     enum err err = get_head(call, &head);
@@ -165,24 +174,38 @@ static enum err set_owner(struct fs_call *call, struct quota_account account,
         return err;
     if (err == ERR_NODATA)
         put_head(call, &head); /* counting begins */
-    put_limit(call, account, wish);
+    put_limit(call, account, &(struct quota_limit){.bytes = wish->bytes, .files = wish->files});
     return OK;
+}
+
+static enum err set_terms(struct fs_call *call, struct quota_account account,
+                          const struct quota_terms *terms)
+{
+    const struct object_key key = quota_annex_key(account, QUOTA_TERMS);
+    uint8_t bytes[QUOTA_ANNEX_BYTES];
+    struct object_version old;
+    const enum err err = ws_get(call->ws, key, &old);
+    if (err == OK && quota_has_terms(terms))
+        ws_put(call->ws, key, quota_terms_encode(terms, bytes));
+    else if (err == OK && old.present)
+        ws_delete(call->ws, key);
+    return err;
 }
 
 enum err quota_set(struct fs_call *call)
 {
     const struct fs_op *op = call->op;
     struct quota_account account = quota_account_named(op);
-    struct quota_limit wish;
+    struct quota_wish wish;
     if (!account.type || op->txn)
         return ERR_NOTSUP;
     if (!quota_read_wish(op->value, &wish))
         return ERR_INVAL;
     enum err err = is_in_charge(call);
-    if (err != OK)
-        return err;
-    return account.type == QUOTA_DIRECTORY ? set_directory(call, &wish)
-                                           : set_owner(call, account, &wish);
+    if (err == OK)
+        err = account.type == QUOTA_DIRECTORY ? set_directory(call, &wish)
+                                              : set_owner(call, account, &wish);
+    return err == OK ? set_terms(call, account, &wish.terms) : err;
 }
 
 /* --- taking away --- */
@@ -246,41 +269,46 @@ enum err quota_remove(struct fs_call *call)
 
 /* --- asking --- */
 
-static uint64_t left_of(uint64_t limit, uint64_t used, uint64_t left)
+static enum err get_from_workspace(void *ctx, struct object_key key, struct object_version *out)
 {
-    uint64_t own = limit > used ? limit - used : 0;
-    return limit && own < left ? own : left;
+    return ws_get(ctx, key, out);
 }
 
-static enum err get_use(struct fs_call *call, struct quota_account account, struct quota_use *use)
+/* NODATA: a directory has no limit. */
+static enum err get_state(struct fs_call *call, struct quota_account account,
+                          struct quota_state *out)
 {
-    struct bytes value;
-    *use = (struct quota_use){0};
-    enum err err = get_record(call, quota_use_key(account), &value);
-    if (err == ERR_NODATA)
-        return OK;
-    return err == OK && !fs_expect(call, quota_use_decode(value, use)) ? ERR_CORRUPT : err;
+    const struct quota_source source = {get_from_workspace, call->ws, true};
+    const enum err err = quota_load(&source, account, out);
+    if (err != OK)
+        return err;
+    quota_age(out, &call->volume->retention);
+    return account.type == QUOTA_DIRECTORY && out->origin == QUOTA_UNLIMITED ? ERR_NODATA : OK;
+}
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t tighter(uint64_t a, uint64_t b)
+{
+    return a && b ? smaller(a, b) : a + b;
 }
 
 /* All that is above has to have room, too. */
-static enum err look_above(struct fs_call *call, struct quota_account account,
-                           struct quota_report *r)
+static enum err look_above(struct fs_call *call, uint64_t tree, struct quota_report *r)
 {
-    uint64_t steps = 0;
-    for (; account.id; steps++) {
-        struct quota_limit limit;
-        struct quota_use use;
-        ws_want(call->ws, quota_use_key(account));
-        enum err err = get_limit(call, account, &limit);
-        if (err == OK)
-            err = get_use(call, account, &use);
-        if (err != OK)
-            return err;
-        if (steps > QUOTA_NESTED)
-            return ERR_CORRUPT;
-        r->left_bytes = left_of(limit.bytes, use.pages * PAGE_BYTES, r->left_bytes);
-        r->left_files = left_of(limit.files, use.files, r->left_files);
-        account.id = account.type == QUOTA_DIRECTORY ? limit.above : 0;
+    struct quota_state state;
+    for (uint32_t steps = 0; tree; tree = state.limit.above, steps++) {
+        const enum err err = get_state(call, (struct quota_account){QUOTA_DIRECTORY, tree}, &state);
+        if (err != OK || steps > QUOTA_NESTED)
+            return err != OK ? err : ERR_CORRUPT;
+        const struct quota_report above = quota_report_of(&state, &call->volume->retention);
+        r->left_bytes = smaller(r->left_bytes, above.left_bytes);
+        r->left_files = smaller(r->left_files, above.left_files);
+        r->least_bytes = tighter(r->least_bytes, above.least_bytes);
+        r->least_files = tighter(r->least_files, above.least_files);
     }
     return OK;
 }
@@ -309,29 +337,13 @@ static enum err look_how_far(struct fs_call *call, struct quota_report *r)
 
 static enum err look_at(struct fs_call *call, struct quota_account account, struct quota_report *r)
 {
-    struct quota_limit limit;
-    struct quota_use use;
-    *r = (struct quota_report){
-        .account = account, .left_bytes = UINT64_MAX, .left_files = UINT64_MAX};
-    ws_want(call->ws, quota_use_key(account));
-    enum err err = get_limit(call, account, &limit);
-    if (err == ERR_NODATA && account.type != QUOTA_DIRECTORY)
-        err = OK; /* somebody else has one */
-    if (err == OK)
-        err = get_use(call, account, &use);
-    if (err == OK && account.type == QUOTA_DIRECTORY)
-        err = look_above(call, account, r);
-    if (err == OK)
-        err = look_how_far(call, r);
+    struct quota_state state;
+    enum err err = get_state(call, account, &state);
     if (err != OK)
         return err;
-    r->limit_bytes = limit.bytes;
-    r->limit_files = limit.files;
-    r->used_bytes = use.pages * PAGE_BYTES;
-    r->used_files = use.files;
-    r->left_bytes = left_of(limit.bytes, r->used_bytes, r->left_bytes);
-    r->left_files = left_of(limit.files, r->used_files, r->left_files);
-    return OK;
+    *r = quota_report_of(&state, &call->volume->retention);
+    err = look_above(call, state.limit.above, r);
+    return err == OK ? look_how_far(call, r) : err;
 }
 
 static enum err get_one(struct fs_call *call, struct quota_account account)

@@ -263,6 +263,8 @@ static enum err apply(void *ctx, struct workspace *ws)
 {
     struct request *request = ctx;
     struct replica *replica = request->replica;
+    if (request->op.code == FS_GETXATTR && quota_is_attribute(request->op.name))
+        replica->volume.retention = store_version_window(replica->store);
     struct fs_volume volume = replica->volume;
     volume.trim_max = request->trim_max;
     if (request->follower)
@@ -445,14 +447,36 @@ static enum err promised_use(struct request *request)
     struct write_set all;
     if (request->op.code != FS_PREPARE || !work || stamp_compare(request->stamp, STAMP_ZERO) != 0)
         return OK;
-    return quotas_add(&replica->quotas, replica->store, &work->writes, false, &all);
+    return quotas_add(&replica->quotas, replica->store, &work->writes, QUOTA_CHANGES, &all);
 }
 
-/* It only counts what is there, or was promised. */
-static bool must_count(const struct fs_op *op)
+static enum quota_intent intent_of(const struct request *request)
 {
-    return op->code == FS_DECIDE || op->code == FS_INHERIT || op->code == FS_SETXATTR ||
-           op->code == FS_REMOVEXATTR;
+    const struct fs_op *op = &request->op;
+    if (request->follower) /* if it is refused, its changes are made one by one */
+        return QUOTA_CHANGES;
+    switch (op->code) {
+    case FS_INHERIT:
+        return QUOTA_MAINTAINS;
+    case FS_SETXATTR:
+        return quota_is_attribute(op->name) ? QUOTA_MAINTAINS : QUOTA_CHANGES;
+    case FS_UNLINK:
+    case FS_RMDIR:
+    case FS_RECLAIM:
+    case FS_REMOVEXATTR:
+    case FS_DECIDE: /* it was promised */
+        return QUOTA_MUST;
+    case FS_SETATTR:
+    case FS_OPEN:
+    case FS_FALLOCATE:
+        return QUOTA_TRIMS;
+    case FS_READ:
+    case FS_READDIR:
+    case FS_READLINK:
+        return QUOTA_MAINTAINS;
+    default:
+        return QUOTA_CHANGES;
+    }
 }
 
 static enum err add_uses(struct request *request, const struct write_set *writes,
@@ -462,10 +486,9 @@ static enum err add_uses(struct request *request, const struct write_set *writes
     struct quotas *quotas = &request->replica->quotas;
     enum err err = promised_use(request);
     if (err == OK)
-        err =
-            quotas_add(quotas, store, writes, !request->follower && must_count(&request->op), all);
+        err = quotas_add(quotas, store, writes, intent_of(request), all);
     if (err == ERR_DQUOT && request->answered && quotas_forgive(quotas, now_ns(request)))
-        err = quotas_add(quotas, store, writes, true, all);
+        err = quotas_add(quotas, store, writes, QUOTA_MUST, all);
     return err;
 }
 

@@ -122,6 +122,9 @@ uint64_t replica_near_limits(struct replica *replica, uint32_t agents);
 /* After that: near_trees of message_terms, valid until the next call. `hash` may be NULL. */
 struct bytes replica_near_trees(struct replica *replica, uint64_t *hash);
 
+/* Quotas ask the group which releases its replicas have. It outlives all commits. */
+struct group;
+void replica_set_group(struct replica *replica, const struct group *group);
 /* Has it limits, or counts what somebody uses? */
 bool replica_has_limits(struct replica *replica);
 

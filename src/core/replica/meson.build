@@ -8,6 +8,8 @@ core_sources += files(
   'lineage.c',
   'manager.c',
   'name_hints.c',
+  'quota_history.c',
+  'quota_survey.c',
   'quota_use.c',
   'quota_work.c',
   'reclaim.c',

@@ -12,6 +12,9 @@
 
 #include "core/base/assert.h"
 #include "core/base/mark.h"
+#include "core/replica/group.h"
+#include "core/replica/quota_history.h"
+#include "core/replica/quota_survey.h"
 
 /* With so little left for each agent, what they have answered already might go beyond the limit: an
  * agent has 16 MiB and two changes a slot that are not made, and answers as much again before it
@@ -20,25 +23,26 @@
 #define NEAR_FILES 1024u
 #define LOOK_NS    UINT64_C(10000000000) /* somebody may have got away from a limit */
 #define LENIENT_NS UINT64_C(5000000000)  /* so long may a change be under way */
-
-struct difference {
-    int64_t pages, files;
-    uint64_t nameless; /* pages of a file that grows, and has no name: it must not by itself be
-                          larger than what is left */
-};
+#define SOON_NS    UINT64_C(60000000000) /* clients hear of a grace period's end so long before */
 
 struct tally {
     struct tally *next;
-    struct quota_account account;
-    struct difference change;
-    struct quota_limit limit; /* as it will be; zeros: there is none */
+    struct quota_change change;
+    struct quota_state state; /* with the limit as it will be */
     uint64_t above;           /* as it was, for what the store has */
+    bool is_set;              /* its limit is among the writes */
 };
 
 struct tallies {
     struct quotas *quotas;
     struct store *store;
     const struct write_set *writes;
+    enum quota_intent intent;
+    bool touches;               /* records of quotas are among the writes */
+    struct version_window time; /* keep_ns is 0 while history cannot be recorded (Q9) */
+    uint64_t *renamed;          /* the directories whose names change, sorted */
+    size_t renamed_count;
+    struct inode owner; /* of the contents that were counted last */
     struct tally *first;
     uint32_t count;
     enum err err;
@@ -80,6 +84,9 @@ enum err quotas_know(struct quotas *quotas, struct store *store)
         return OK;
     enum err err = store_scan(store, OBJECT_SESSION, QUOTA_SESSION, 0, UINT64_MAX, STAMP_MAX,
                               there_is_one, &kept);
+    quotas->annexed = false;
+    if (err == OK && kept)
+        err = quota_find_annex(store, &quotas->annexed);
     if (err == OK && kept)
         err = store_get(store, quota_head_key(), STAMP_MAX, &version);
     if (err != OK)
@@ -96,12 +103,16 @@ enum err quotas_know(struct quotas *quotas, struct store *store)
 
 /* --- who is near a limit --- */
 
-static bool is_near(const struct quotas *quotas, const struct quota_limit *limit,
-                    const struct quota_use *use)
+static bool is_near(const struct quotas *quotas, struct quota_state state,
+                    const struct version_window *time)
 {
-    uint64_t agents = quotas->agents;
-    return (limit->bytes && limit->bytes < use->pages * PAGE_BYTES + agents * NEAR_BYTES) ||
-           (limit->files && limit->files < use->files + agents * NEAR_FILES);
+    const struct quota_change margin = {.pages =
+                                            quotas->agents * (int64_t)(NEAR_BYTES / PAGE_BYTES),
+                                        .files = quotas->agents * (int64_t)NEAR_FILES};
+    /* The margin may begin a grace period, which may be short. */
+    const bool fits = quota_apply(&state, &margin, time);
+    const struct quota_limit soon = quota_enforced(&state, time->now_ns + SOON_NS);
+    return !fits || soon.bytes != state.limit.bytes || soon.files != state.limit.files;
 }
 
 static void note_near(struct quotas *quotas, uint64_t bits)
@@ -124,11 +135,14 @@ static void note_account(struct quotas *quotas, struct quota_account account)
 void quotas_counted(struct quotas *quotas, struct store *store, struct quota_account account,
                     const struct quota_use *use)
 {
-    struct object_version version;
-    struct quota_limit limit;
-    enum err err = store_get(store, quota_limit_key(account), STAMP_MAX, &version);
-    if (err == OK && version.present && quota_limit_decode(version.value, &limit) &&
-        is_near(quotas, &limit, use))
+    const struct quota_source source = quota_source_of(store, quotas->annexed);
+    const struct version_window time = store_version_window(store);
+    struct quota_state state;
+    if (quota_load(&source, account, &state) != OK)
+        return;
+    state.use = *use;
+    quota_age(&state, &time);
+    if (is_near(quotas, state, &time))
         note_account(quotas, account);
 }
 
@@ -142,29 +156,17 @@ bool quotas_forgive(struct quotas *quotas, uint64_t now_ns)
 
 struct looking {
     struct quotas *quotas;
-    uint64_t sub; /* of `limit` */
-    struct quota_limit limit;
     uint64_t near;
 };
 
-/* Of each account the limit comes first, then the use. */
-static bool look_at(void *ctx, const struct object_key *key, const struct object_version *version)
+/* If a default is near without any use, so are the users who have no file yet. */
+static void look_at(void *ctx, const struct quota_state *state, const struct version_window *time)
 {
     struct looking *l = ctx;
-    struct quota_use use = {0};
-    bool is_use;
-    struct quota_account account = quota_account_of(key, &is_use);
-    if (!is_use && !quota_limit_decode(version->value, &l->limit))
-        return false;
-    if (!is_use)
-        l->sub = key->sub;
-    if ((is_use && !quota_use_decode(version->value, &use)) || l->sub >> 1 != key->sub >> 1)
-        return true;
-    if (is_near(l->quotas, &l->limit, &use)) {
-        l->near |= quota_bit(account);
-        note_account(l->quotas, account);
-    }
-    return true;
+    if (!is_near(l->quotas, *state, time))
+        return;
+    l->near |= quota_is_default(state->account) ? ~QUOTA_ANY_DIRECTORY : quota_bit(state->account);
+    note_account(l->quotas, state->account);
 }
 
 static void look(struct quotas *quotas, struct store *store)
@@ -172,9 +174,7 @@ static void look(struct quotas *quotas, struct store *store)
     struct looking l = {.quotas = quotas};
     range_set_free(&quotas->trees.near);
     quotas->trees.outdated = true;
-    enum err err =
-        store_scan(store, OBJECT_SESSION, QUOTA_SESSION, quota_key(QUOTA_USER, 0, false).sub,
-                   quota_key(QUOTA_MARK, 0, false).sub - 1, STAMP_MAX, look_at, &l);
+    enum err err = quota_survey(store, look_at, &l);
     note_near(quotas, err == OK ? l.near : UINT64_MAX);
     quotas->near = err == OK ? l.near : UINT64_MAX;
 }
@@ -249,51 +249,65 @@ static const struct write *find_write(const struct write_set *writes, struct obj
     return NULL;
 }
 
-/* The limit as it was, and as it will be: a new one has been nowhere else. */
-static void load_limit(struct tallies *t, struct tally *tally)
+/* A record of a quota as it will be. */
+static enum err get_written(void *ctx, struct object_key key, struct object_version *out)
 {
-    struct object_key key = quota_limit_key(tally->account);
-    const struct write *write = find_write(t->writes, key);
+    const struct tallies *t = ctx;
+    const struct write *write = t->touches ? find_write(t->writes, key) : NULL;
+    if (!write)
+        return store_get(t->store, key, STAMP_MAX, out);
+    *out = (struct object_version){.present = write->action == WRITE_PUT, .value = write->value};
+    return OK;
+}
+
+/* A new limit has been nowhere else. */
+static enum err load_above(struct tallies *t, struct tally *tally)
+{
+    const struct object_key key = quota_limit_key(tally->state.account);
     struct object_version version;
-    enum err err = store_get(t->store, key, STAMP_MAX, &version);
-    bool sound = err != OK || !version.present || quota_limit_decode(version.value, &tally->limit);
-    bool was = err == OK && version.present;
-    tally->above = tally->limit.above;
-    if (write && write->action == WRITE_PUT)
-        sound = quota_limit_decode(write->value, &tally->limit) && sound;
-    else if (write)
-        tally->limit = (struct quota_limit){0};
-    if (!was)
-        tally->above = tally->limit.above;
-    if (err != OK || !sound)
-        t->err = err != OK ? err : ERR_CORRUPT;
+    struct quota_limit was;
+    tally->above = tally->state.limit.above;
+    tally->is_set = t->touches && find_write(t->writes, key);
+    const enum err err = tally->is_set ? store_get(t->store, key, STAMP_MAX, &version) : OK;
+    if (err != OK || !tally->is_set || !version.present)
+        return err;
+    if (!quota_limit_decode(version.value, &was))
+        return ERR_CORRUPT;
+    tally->above = was.above;
+    return OK;
 }
 
 static struct tally *tally_of(struct tallies *t, struct quota_account account)
 {
+    const struct quota_source source = {get_written, t, t->quotas->annexed || t->touches};
     struct tally *tally = t->first;
-    while (tally && (tally->account.type != account.type || tally->account.id != account.id))
+    while (tally && !quota_same_account(tally->state.account, account))
         tally = tally->next;
     if (tally)
         return tally;
     tally = ARENA_NEW(&t->quotas->arena, struct tally);
-    tally->account = account;
     tally->next = t->first;
     t->first = tally;
     t->count++;
-    load_limit(t, tally);
+    enum err err = quota_load(&source, account, &tally->state);
+    if (err == OK)
+        err = load_above(t, tally);
+    if (err != OK)
+        t->err = err;
     return tally;
 }
 
-static void add(struct tally *tally, const struct difference *d)
+static void add(struct tally *tally, const struct quota_change *d)
 {
     tally->change.pages += d->pages;
     tally->change.files += d->files;
     tally->change.nameless += d->nameless;
+    tally->change.history += d->history;
+    tally->change.stores |= d->stores;
 }
 
 /* For the directory, and all that is above it. */
-static void count_up(struct tallies *t, uint64_t tree, const struct difference *d)
+static void count_up(struct tallies *t, uint64_t tree, const struct quota_change *d)
 {
     for (uint32_t steps = 0; tree && t->err == OK; steps++) {
         struct tally *tally = tally_of(t, (struct quota_account){QUOTA_DIRECTORY, tree});
@@ -309,7 +323,8 @@ static bool is_counted(const struct quotas *quotas, uint64_t ino)
     return quotas->counts && !quotas->head.ending && ino <= quotas->head.counted;
 }
 
-static void count_for_all(struct tallies *t, const struct inode *inode, const struct difference *d)
+static void count_for_all(struct tallies *t, const struct inode *inode,
+                          const struct quota_change *d)
 {
     count_up(t, inode->tree, d);
     if (!is_counted(t->quotas, inode->ino))
@@ -321,152 +336,237 @@ static void count_for_all(struct tallies *t, const struct inode *inode, const st
 /* What has no name any more, and is only open yet, counts for nobody. */
 static void count_inode(struct tallies *t, const struct inode *inode, int64_t sign)
 {
-    struct difference d = {.pages = sign * (int64_t)inode->pages, .files = sign};
+    struct quota_change d = {.pages = sign * (int64_t)inode->pages, .files = sign};
     if (inode->nlink)
         count_for_all(t, inode, &d);
 }
 
-static void count_write(struct tallies *t, const struct write *write)
+/* The mode stays 0 if the store has none. Returns the length of its value. */
+static size_t load_inode(struct tallies *t, uint64_t ino, struct inode *out)
 {
-    struct arena *arena = &t->quotas->arena;
-    struct inode was = {.mode = 0}, is = {.mode = 0};
     struct object_version version;
-    enum err err = store_get(t->store, write->key, STAMP_MAX, &version);
+    *out = (struct inode){.ino = ino};
+    enum err err =
+        store_get(t->store, (struct object_key){OBJECT_INODE, ino, 0}, STAMP_MAX, &version);
     if (err == OK && version.present)
-        err = inode_decode(arena, write->key.ino, version.value, &was);
-    if (err == OK && write->action == WRITE_PUT)
-        err = inode_decode(arena, write->key.ino, write->value, &is);
+        err = inode_decode(&t->quotas->arena, ino, version.value, out);
     if (err != OK)
         t->err = err;
+    return err == OK && version.present ? version.value.len : 0;
+}
+
+/* --- history --- */
+
+static bool charges_history(const struct tallies *t)
+{
+    return t->time.keep_ns && t->intent != QUOTA_MAINTAINS;
+}
+
+static int by_number(const void *a, const void *b)
+{
+    const uint64_t *x = a, *y = b;
+    return (*x > *y) - (*x < *y);
+}
+
+static void find_renamed(struct tallies *t)
+{
+    t->renamed = ARENA_ARRAY(&t->quotas->arena, uint64_t, t->writes->count);
+    for (size_t i = 0; i < t->writes->count; i++)
+        if (t->writes->items[i].key.kind == OBJECT_DIRENT)
+            t->renamed[t->renamed_count++] = t->writes->items[i].key.ino;
+    qsort(t->renamed, t->renamed_count, sizeof *t->renamed, by_number);
+}
+
+static void charge_inode(struct tallies *t, const struct inode *was, const struct inode *is,
+                         size_t value_bytes)
+{
+    if (is->nlink && bsearch(&is->ino, t->renamed, t->renamed_count, sizeof is->ino, by_number))
+        return;
+    const struct quota_change d = {.history = history_of_inode(was, is, value_bytes),
+                                   .stores = is->pages > was->pages};
+    if (was->mode || is->mode)
+        count_for_all(t, was->mode ? was : is, &d);
+}
+
+/* The inode may be written by another record, as in a large transaction. */
+static void charge_contents(struct tallies *t, const struct write *write)
+{
+    uint64_t bytes;
+    if (t->owner.ino != write->key.ino)
+        load_inode(t, write->key.ino, &t->owner);
+    if (t->err == OK && t->owner.mode)
+        t->err = history_of_contents(t->store, write, &t->owner, &bytes);
+    if (t->err != OK || !t->owner.mode)
+        return;
+    const bool stores =
+        write->key.kind == OBJECT_BLOCK && write->action == WRITE_PAGES && t->intent != QUOTA_TRIMS;
+    count_for_all(t, &t->owner,
+                  &(struct quota_change){.history = (int64_t)bytes, .stores = stores});
+}
+
+/* --- all writes --- */
+
+static void count_inode_write(struct tallies *t, const struct write *write)
+{
+    struct inode was, is = {.mode = 0};
+    const size_t value_bytes = load_inode(t, write->key.ino, &was);
+    if (t->err == OK && write->action == WRITE_PUT)
+        t->err = inode_decode(&t->quotas->arena, write->key.ino, write->value, &is);
+    if (t->err == OK && charges_history(t))
+        charge_inode(t, &was, &is, value_bytes);
     bool same = was.mode && is.mode && was.pages == is.pages && was.tree == is.tree &&
                 was.uid == is.uid && was.gid == is.gid && !was.nlink == !is.nlink;
-    if (err != OK || same)
+    if (t->err != OK || same)
         return;
     count_inode(t, &was, MUTANT(quota_never_shrinks) ? 0 : -1);
     count_inode(t, &is, 1);
     if (is.mode && !is.nlink && is.pages > was.pages)
-        count_for_all(t, &is, &(struct difference){.nameless = is.pages});
+        count_for_all(t, &is, &(struct quota_change){.nameless = is.pages});
 }
 
-/* --- sums --- */
-
-static void load_use(struct tallies *t, struct quota_account account, struct quota_use *use)
+static void count_writes(struct tallies *t)
 {
-    struct object_version version;
-    *use = (struct quota_use){0};
-    enum err err = store_get(t->store, quota_use_key(account), STAMP_MAX, &version);
-    if (err == OK && version.present && !quota_use_decode(version.value, use))
-        err = ERR_CORRUPT;
-    if (err != OK)
-        t->err = err;
+    if (charges_history(t))
+        find_renamed(t);
+    for (size_t i = 0; i < t->writes->count && t->err == OK; i++) {
+        const struct write *write = &t->writes->items[i];
+        if (write->key.kind == OBJECT_INODE)
+            count_inode_write(t, write);
+        else if (charges_history(t) &&
+                 (object_kind_is_block(write->key.kind) || write->key.kind == OBJECT_XATTR))
+            charge_contents(t, write);
+    }
 }
 
-/* Never below zero, whatever the disk says. */
-static uint64_t sum(uint64_t was, int64_t change)
+/* Q9 */
+static bool may_annex(const struct quotas *quotas)
 {
-    return change < 0 && (uint64_t)-change > was ? 0 : was + (uint64_t)change;
+    const struct group *group = quotas->group;
+    return quotas->annexed || !group || !group->ops->all_have ||
+           group->ops->all_have(group, WIRE_FEATURE_QUOTA_TERMS);
 }
 
-static struct quota_use use_of(struct tallies *t, const struct tally *tally)
+/* A directory that has got another one above it takes with it all that it uses: what was counted up
+ * to here went the old way. */
+static void move_directory(struct tallies *t, struct tally *tally)
 {
-    struct quota_use use;
-    load_use(t, tally->account, &use);
-    return (struct quota_use){sum(use.pages, tally->change.pages),
-                              sum(use.files, tally->change.files)};
+    const int64_t pages = (int64_t)tally->state.use.pages + tally->change.pages;
+    const int64_t files = (int64_t)tally->state.use.files + tally->change.files;
+    count_up(t, tally->above, &(struct quota_change){.pages = -pages, .files = -files});
+    tally->above = tally->state.limit.above;
+    count_up(t, tally->above, &(struct quota_change){.pages = pages, .files = files});
 }
 
-/* Directories that have got another one above them take with them all that they use: what was
- * counted up to here went the old way. */
-static void move_directories(struct tallies *t)
+/* An account whose limit is set gets a tally, because its grace period may begin or end. */
+static void follow_limits(struct tallies *t)
 {
     for (size_t i = 0; i < t->writes->count && t->err == OK; i++) {
         const struct write *write = &t->writes->items[i];
         bool use = false;
         if (!quota_is(&write->key) || write->action != WRITE_PUT)
             continue;
-        struct quota_account account = quota_account_of(&write->key, &use);
-        if (account.type != QUOTA_DIRECTORY || use)
+        const struct quota_account account = quota_account_of(&write->key, &use);
+        if ((quota_is_annex(&write->key) || quota_is_default(account)) && !may_annex(t->quotas))
+            t->err = ERR_NOTSUP;
+        if (use || account.type == QUOTA_HEAD || account.type == QUOTA_MARK)
             continue;
         struct tally *tally = tally_of(t, account);
-        if (t->err != OK || tally->above == tally->limit.above)
-            continue;
-        struct quota_use all = use_of(t, tally);
-        struct difference goes = {-(int64_t)all.pages, -(int64_t)all.files, 0};
-        struct difference comes = {(int64_t)all.pages, (int64_t)all.files, 0};
-        count_up(t, tally->above, &goes);
-        tally->above = tally->limit.above;
-        count_up(t, tally->above, &comes);
+        if (t->err == OK && tally->above != tally->state.limit.above)
+            move_directory(t, tally);
     }
 }
 
-static bool is_beyond(const struct tally *tally, const struct quota_use *use)
-{
-    const struct quota_limit *limit = &tally->limit;
-    const struct difference *change = &tally->change;
-    bool grows = change->pages > 0 || change->nameless;
-    return (grows && limit->bytes && use->pages + change->nameless > limit->bytes / PAGE_BYTES) ||
-           (change->files > 0 && limit->files && use->files > limit->files);
-}
+/* --- the new records --- */
 
-static void put_use(struct tallies *t, const struct tally *tally, const struct quota_use *use,
-                    struct write_set *all)
+static void put_use(struct tallies *t, const struct quota_state *state, struct write_set *all)
 {
     struct write *write = &all->items[all->count++];
-    *write = (struct write){.action = WRITE_PUT, .key = quota_use_key(tally->account)};
-    if (use->pages || use->files) {
-        write->value = quota_use_encode(use, arena_alloc(&t->quotas->arena, QUOTA_BYTES));
+    *write = (struct write){.action = WRITE_PUT, .key = quota_use_key(state->account)};
+    if (state->use.pages || state->use.files) {
+        write->value = quota_use_encode(&state->use, arena_alloc(&t->quotas->arena, QUOTA_BYTES));
         return;
     }
     write->action = WRITE_DELETE;
-    if (tally->account.type == QUOTA_DIRECTORY) {
+    if (state->account.type == QUOTA_DIRECTORY) {
         t->quotas->emptied = true;
         t->quotas->idle = false;
     }
 }
 
-static enum err add_uses(struct tallies *t, bool must, struct write_set *all)
+static void put_standing(struct tallies *t, const struct quota_state *state, struct bytes stored,
+                         struct write_set *all)
+{
+    uint8_t bytes[QUOTA_ANNEX_BYTES];
+    const struct bytes value = quota_standing_encode(&state->standing, bytes);
+    if (value.len == stored.len && memcmp(bytes, stored.data, value.len) == 0)
+        return;
+    struct write *write = &all->items[all->count++];
+    *write = (struct write){.action = value.len ? WRITE_PUT : WRITE_DELETE,
+                            .key = quota_annex_key(state->account, QUOTA_STANDING)};
+    if (value.len)
+        write->value = (struct bytes){arena_copy(&t->quotas->arena, bytes, value.len), value.len};
+    t->quotas->annexed = true;
+}
+
+static enum err settle(struct tallies *t, struct tally *tally, struct write_set *all)
+{
+    const struct quota_change *change = &tally->change;
+    struct quota_state *state = &tally->state;
+    uint8_t bytes[QUOTA_ANNEX_BYTES];
+    const struct bytes stored = quota_standing_encode(&state->standing, bytes);
+    quota_age(state, &t->time);
+    const bool fits = quota_apply(state, change, &t->time);
+    if (is_near(t->quotas, *state, &t->time)) /* who is refused has to hear of it, too */
+        note_account(t->quotas, state->account);
+    if (!fits && t->intent < QUOTA_MUST && !MUTANT(quota_unchecked)) {
+        MARK(quota_reached);
+        return ERR_DQUOT;
+    }
+    if (change->pages || change->files)
+        put_use(t, state, all);
+    put_standing(t, state, stored, all);
+    return OK;
+}
+
+static enum err add_uses(struct tallies *t, struct write_set *all)
 {
     struct write *items =
-        arena_alloc(&t->quotas->arena, sizeof *items * (t->writes->count + t->count));
+        arena_alloc(&t->quotas->arena, sizeof *items * (t->writes->count + 2 * (size_t)t->count));
     memcpy(items, t->writes->items, sizeof *items * t->writes->count);
     *all = (struct write_set){items, t->writes->count};
-    for (const struct tally *tally = t->first; tally && t->err == OK; tally = tally->next) {
-        const struct difference *change = &tally->change;
-        if (!change->pages && !change->files && !change->nameless)
-            continue;
-        struct quota_use use = use_of(t, tally);
-        if (is_near(t->quotas, &tally->limit, &use)) /* who is refused has to hear of it, too */
-            note_account(t->quotas, tally->account);
-        if (!must && is_beyond(tally, &use) && !MUTANT(quota_unchecked)) {
-            MARK(quota_reached);
-            return ERR_DQUOT;
-        }
-        if (change->pages || change->files)
-            put_use(t, tally, &use, all);
+    for (struct tally *tally = t->first; tally && t->err == OK; tally = tally->next) {
+        const struct quota_change *change = &tally->change;
+        if (change->pages || change->files || change->nameless || change->history || tally->is_set)
+            t->err = settle(t, tally, all);
     }
     return t->err;
 }
 
 enum err quotas_add(struct quotas *quotas, struct store *store, const struct write_set *writes,
-                    bool must, struct write_set *all)
+                    enum quota_intent intent, struct write_set *all)
 {
     *all = *writes;
     enum err err = quotas_know(quotas, store);
     if (err != OK || writes->count == 0)
         return err;
-    struct tallies t = {.quotas = quotas, .store = store, .writes = writes};
     bool touches = false;
     for (size_t i = 0; i < writes->count; i++)
         touches |= quota_is(&writes->items[i].key);
     if (!quotas->kept && !touches)
         return OK;
+    struct tallies t = {.quotas = quotas,
+                        .store = store,
+                        .writes = writes,
+                        .intent = intent,
+                        .touches = touches,
+                        .time = store_version_window(store)};
+    if (t.time.keep_ns && !may_annex(quotas))
+        t.time.keep_ns = 0;
     arena_reset(&quotas->arena);
-    for (size_t i = 0; i < writes->count && t.err == OK; i++)
-        if (writes->items[i].key.kind == OBJECT_INODE)
-            count_write(&t, &writes->items[i]);
+    count_writes(&t);
     if (touches)
-        move_directories(&t);
-    return t.err == OK ? add_uses(&t, must, all) : t.err;
+        follow_limits(&t);
+    return t.err == OK ? add_uses(&t, all) : t.err;
 }
 
 bool quotas_added(struct quotas *quotas, const struct write_set *writes)

@@ -21,18 +21,22 @@ struct near_trees {
     uint64_t hash;         /* likewise */
 };
 
+struct group;
+
 struct quotas {
-    bool known;             /* the rest is as the store says */
-    bool kept;              /* there are limits, or uses */
-    bool counts;            /* there is a head */
-    struct quota_head head; /* then */
-    bool emptied;           /* a directory may have nothing left that counts for it */
-    bool idle;              /* nothing is left to be counted */
-    uint32_t agents;        /* that may answer changes before they are made */
-    uint64_t near;          /* bits of those who are near a limit (quota_bit) */
-    bool surprised;         /* somebody is near one who was not when it was told last */
-    uint64_t lenient_ns;    /* until then such a change may exceed a limit */
-    uint64_t looked_ns;     /* when that was looked for; 0: not since a limit was set */
+    const struct group *group; /* of the replicas; NULL: there are no others */
+    bool known;                /* the rest is as the store says */
+    bool kept;                 /* there are limits, or uses */
+    bool annexed;              /* there may be an annex or a default (fs/quota_state.h) */
+    bool counts;               /* there is a head */
+    struct quota_head head;    /* then */
+    bool emptied;              /* a directory may have nothing left that counts for it */
+    bool idle;                 /* nothing is left to be counted */
+    uint32_t agents;           /* that may answer changes before they are made */
+    uint64_t near;             /* bits of those who are near a limit (quota_bit) */
+    bool surprised;            /* somebody is near one who was not when it was told last */
+    uint64_t lenient_ns;       /* until then such a change may exceed a limit */
+    uint64_t looked_ns;        /* when that was looked for; 0: not since a limit was set */
     struct near_trees trees;
     struct arena arena;
 };
@@ -53,11 +57,19 @@ void quotas_counted(struct quotas *quotas, struct store *store, struct quota_acc
  * near a limit, so what a program has written would be lost; let it exceed the limit. */
 bool quotas_forgive(struct quotas *quotas, uint64_t now_ns);
 
+/* What a commit is for. */
+enum quota_intent {
+    QUOTA_CHANGES,   /* anything else */
+    QUOTA_TRIMS,     /* the pages that it writes are only the edges of what it cuts out */
+    QUOTA_MUST,      /* it removes names, or was promised: it is charged, but not refused */
+    QUOTA_MAINTAINS, /* likewise, but no user has asked for its history: an access time, say */
+};
+
 /* Before `writes` are committed to the store, and nothing else is: adds the uses that change with
- * them. *all is valid until the next call. DQUOT: a limit would be exceeded, unless `must`; also
- * errors of the store. */
+ * them. *all is valid until the next call. DQUOT: a limit would be exceeded; NOTSUP: Q9 of
+ * fs/quota_state.h; also errors of the store. */
 enum err quotas_add(struct quotas *quotas, struct store *store, const struct write_set *writes,
-                    bool must, struct write_set *all);
+                    enum quota_intent intent, struct write_set *all);
 /* They were committed. True: there is something to be done in the background (quota_work.h). */
 bool quotas_added(struct quotas *quotas, const struct write_set *writes);
 

@@ -7,6 +7,7 @@
 #include "core/replica/quota_work.h"
 
 #include "core/base/mark.h"
+#include "core/fs/quota_state.h"
 #include "core/replica/execute_private.h"
 #include "core/store/replicate.h"
 
@@ -184,6 +185,51 @@ static bool remove_empty(struct step *step)
     return step->count && commit(step);
 }
 
+/* The standing of users and groups stays while they are counted, because of defaults. */
+static bool find_annex(void *ctx, const struct object_key *key, const struct object_version *)
+{
+    struct step *step = ctx;
+    enum quota_annex part;
+    if (quota_annex_of(key, &part).type == QUOTA_DIRECTORY || part == QUOTA_TERMS ||
+        !step->replica->quotas.counts)
+        step->writes[step->count++] = (struct write){.action = WRITE_DELETE, .key = *key};
+    step->more = step->count == STEP_RECORDS;
+    return !step->more;
+}
+
+/* Keeps the writes of the annexes whose accounts have no limit. */
+static void keep_abandoned(struct step *step)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < step->count && step->err == OK; i++) {
+        struct object_version limit;
+        enum quota_annex part;
+        const struct quota_account account = quota_annex_of(&step->writes[i].key, &part);
+        step->err = store_get(step->replica->store, quota_limit_key(account), STAMP_MAX, &limit);
+        if (step->err == OK && !limit.present)
+            step->writes[kept++] = step->writes[i];
+    }
+    step->count = kept;
+}
+
+static bool remove_annexes(struct step *step)
+{
+    step->writes = ARENA_ARRAY(&step->arena, struct write, STEP_RECORDS);
+    uint64_t from = quota_head_key().sub + 1;
+    do {
+        step->more = false;
+        step->err =
+            store_scan(step->replica->store, OBJECT_SESSION, QUOTA_SESSION, from,
+                       quota_key(QUOTA_USER, 0, false).sub - 1, STAMP_MAX, find_annex, step);
+        from = step->count ? step->writes[step->count - 1].key.sub + 1 : from;
+        keep_abandoned(step);
+    } while (step->err == OK && step->more && !step->count);
+    if (!step->count || !commit(step))
+        return false;
+    quotas_forget(&step->replica->quotas);
+    return true;
+}
+
 /* --- which --- */
 
 static bool there_is(void *ctx, const struct object_key *key, const struct object_version *version)
@@ -220,6 +266,8 @@ enum quota_work quota_work(struct replica *replica)
         done = quotas->head.ending ? remove_uses(&step) : count_some(&step);
     else if (quotas->emptied)
         done = remove_empty(&step);
+    if (!counts && !done && step.err == OK && quotas->annexed)
+        done = remove_annexes(&step);
     arena_free(&step.arena);
     quotas->idle = !done && step.err == OK;
     return done ? QUOTA_MORE : step.err == OK ? QUOTA_REST : QUOTA_LATER;

@@ -238,7 +238,8 @@ enum err replica_commit_at(struct replica *replica, const struct write_set *writ
 enum err replica_commit(struct replica *replica, const struct write_set *writes, bool frees)
 {
     struct write_set all;
-    enum err err = quotas_add(&replica->quotas, replica->store, writes, frees, &all);
+    enum err err = quotas_add(&replica->quotas, replica->store, writes,
+                              frees ? QUOTA_MAINTAINS : QUOTA_CHANGES, &all);
     if (err != OK)
         return err;
     struct stamp stamp = replica_next_record(replica, &all);
@@ -326,8 +327,13 @@ enum err replica_probe_quota(struct replica *replica, struct workspace *ws, uint
     if (ws_get(ws, write.key, &inode) != OK || !inode.present)
         return OK;
     write.value = inode.value;
-    return quotas_add(&replica->quotas, replica->store, &(struct write_set){&write, 1}, false,
-                      &all);
+    return quotas_add(&replica->quotas, replica->store, &(struct write_set){&write, 1},
+                      QUOTA_CHANGES, &all);
+}
+
+void replica_set_group(struct replica *replica, const struct group *group)
+{
+    replica->quotas.group = group;
 }
 
 bool replica_has_limits(struct replica *replica)

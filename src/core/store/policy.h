@@ -27,6 +27,14 @@ struct version_policy {
 };
 #define NUMBERED_MOST 102u /* the greatest `last`, 100, and two */
 
+/* The policy as of now. Times are nanoseconds since 1970. */
+struct version_window {
+    uint64_t now_ns;
+    uint64_t keep_ns; /* 0: it keeps no versions */
+    uint64_t from_ns; /* what was superseded until then is no longer kept for its time */
+};
+struct version_window store_version_window(const struct store *store);
+
 /* The moments at which versions of this file were made that stay for their number, the latest
  * first. With a pin the file can be read there, though nothing else. */
 uint32_t store_numbered(struct store *store, uint64_t ino, struct stamp out[NUMBERED_MOST]);

@@ -45,6 +45,14 @@ uint64_t store_kept_from(const struct store *store)
     return store_keeps_versions(store) ? store->kept_from.time : 0;
 }
 
+struct version_window store_version_window(const struct store *store)
+{
+    const uint64_t keep = store->policy.keep_ns, expiry = env_expiry_ns(store->env);
+    const uint64_t aged = expiry > keep ? expiry - keep : 0, lost = stamp_wall_ns(store->kept_from);
+    return (struct version_window){store->env->ops->wall_ns(store->env), keep,
+                                   aged > lost ? aged : lost};
+}
+
 /* The snapshots count apart: an object differs if one needs it that is not listed here yet. It is
  * adopted then, and no sweep drops that version before the list is complete. */
 uint64_t history_hash(struct store *store, const struct object_key *key, struct stamp newest,

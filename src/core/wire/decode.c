@@ -73,7 +73,8 @@ static bool unpack_volume(ProtobufCBinaryData volume, uint8_t out[16])
 
 static struct wire_space unpack_space(const Pactfs__Wire__Space *space)
 {
-    return space ? (struct wire_space){space->total, space->left, space->state, space->limits}
+    return space ? (struct wire_space){space->total, space->left, space->state, space->limits,
+                                       space->has_quotas != 0}
                  : (struct wire_space){0};
 }
 

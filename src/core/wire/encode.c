@@ -63,13 +63,14 @@ static Pactfs__Wire__View *pack_view(const struct view *view, Pactfs__Wire__View
 
 static Pactfs__Wire__Space *pack_space(const struct wire_space *space, Pactfs__Wire__Space *out)
 {
-    if (!space->total && !space->left && !space->state && !space->limits)
+    if (!space->total && !space->left && !space->state && !space->limits && !space->has_quotas)
         return NULL;
     pactfs__wire__space__init(out);
     out->total = space->total;
     out->left = space->left;
     out->state = space->state;
     out->limits = space->limits;
+    out->has_quotas = space->has_quotas;
     return out;
 }
 

@@ -35,6 +35,7 @@ enum wire_scope {
     X(BASE, WIRE_OLDEST, PEER, "is not supported")                                     \
     X(INHERITED_LEASES, 7, PEER, "does not report the leases that it has inherited")   \
     X(BARRIERS, 7, PEER, "cannot flush its clients for another site")                  \
+    X(QUOTA_TERMS, 7, REPLICAS, "enforces only hard quotas")                           \
     X(FLUSH_LIVES, 7, PEER, "does not say which request a flush answers")              \
     X(PROGRAMS, 7, PEER, "does not protect running programs")                          \
     X(COPIED_VERSIONS, 7, PEER, "omits old versions from a state transfer")            \

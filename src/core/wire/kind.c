@@ -43,12 +43,14 @@ LAYOUT(renew, CLIENT, AS(renew.sent_ns, serial), AS(renew.caches, caches),
        SAME(scopes));
 LAYOUT(opened, CLIENT, SAME(serial), AS(terms.view, view), AS(terms.space.total, space.total),
        AS(terms.space.left, space.left), AS(terms.space.near_quota, space.limits),
-       AS(terms.direct_least, count), AS(terms.numbers, numbers), AS(terms.position, position));
+       AS(terms.space.has_quotas, space.has_quotas), AS(terms.direct_least, count),
+       AS(terms.numbers, numbers), AS(terms.position, position));
 LAYOUT(renewed, CLIENT, AS(terms.view, view), AS(terms.space.total, space.total),
        AS(terms.space.left, space.left), AS(terms.space.near_quota, space.limits),
-       AS(terms.direct_least, count), AS(terms.numbers, numbers), AS(terms.lease, lease),
-       AS(terms.sent_ns, serial), AS(terms.resume, resume), AS(terms.near_trees, near_trees),
-       AS(terms.position, position), AS(terms.pause_ns, pause_ns));
+       AS(terms.space.has_quotas, space.has_quotas), AS(terms.direct_least, count),
+       AS(terms.numbers, numbers), AS(terms.lease, lease), AS(terms.sent_ns, serial),
+       AS(terms.resume, resume), AS(terms.near_trees, near_trees), AS(terms.position, position),
+       AS(terms.pause_ns, pause_ns));
 LAYOUT(request, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(request.op, op),
        AS(request.seen, last), AS(request.caches, caches), AS(request.durable, durable),
        AS(request.epoch, lease.epoch), AS(request.behind, behind), AS(request.resume, resume),

@@ -202,6 +202,7 @@ struct message_space {
     uint32_t state;       /* between replicas: enum store_space */
     bool counts_quotas;   /* always set: a primary of 0.6 asks for it */
     uint64_t near_quota;  /* to a client: a quota_bit for each account that is */
+    bool has_quotas;      /* to a client: so df has to ask about the root directory */
 };
 
 /* --- clients --- */

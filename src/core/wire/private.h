@@ -32,6 +32,7 @@ struct wire_space {
     uint64_t total, left;
     uint32_t state;
     uint64_t limits;
+    bool has_quotas;
 };
 
 /* The fields of pactfs.wire.Message. They mean nothing by themselves: see kind.c. */

@@ -91,6 +91,8 @@ struct mount_options {
     void (*on_unmounted)(void *ctx);
     /* For statfs(2): the size of the disk under the volume and what is left of it. NULL: zero. */
     void (*space)(void *ctx, struct env_space *out);
+    /* Likewise: may the root directory have a quota? NULL: no. */
+    bool (*has_quotas)(void *ctx);
     /* True when no answer is to be expected soon: see interrupts.h. NULL: never. */
     bool (*stalled)(void *ctx);
     /* The kernel has let go, and nobody waits any more for what is still under way: it has to end.

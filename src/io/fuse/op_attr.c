@@ -177,9 +177,9 @@ void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int to_set,
 static void reply_space(struct mount *mount, fuse_req_t req, const struct quota_report *report)
 {
     struct env_space space = resume_space(mount);
-    if (report && report->limit_bytes) {
+    if (report && (report->least_bytes || report->left_bytes != UINT64_MAX)) {
         uint64_t left = report->left_bytes;
-        space.total = report->limit_bytes;
+        space.total = report->least_bytes ? report->least_bytes : space.total;
         space.available = left < space.available ? left : space.available;
     }
     uint64_t available = space.available / PAGE_BYTES, total = space.total / PAGE_BYTES;
@@ -189,14 +189,11 @@ static void reply_space(struct mount *mount, fuse_req_t req, const struct quota_
         .f_blocks = total,
         .f_bfree = available,
         .f_bavail = available,
-        /* An inode takes no fixed place: as many as there is room for. */
-        .f_files = total,
-        .f_ffree = available,
-        .f_favail = available,
         .f_namemax = FS_NAME_MAX,
     };
-    if (report && report->limit_files) {
-        out.f_files = report->limit_files;
+    /* Without a quota inodes have no limit. Btrfs says that with zeros, too. */
+    if (report && report->least_files) {
+        out.f_files = report->least_files;
         out.f_ffree = out.f_favail = report->left_files;
     }
     fuse_reply_statfs(req, &out);
@@ -216,8 +213,6 @@ static void reply_limited(struct call *call)
     call_end(call);
 }
 
-/* In a directory with a limit df(1) shows that. Of the whole nobody is asked: df without a word
- * must not wait for a cell that is out of reach. */
 static void reply_synced(struct call *call)
 {
     if (reply_failed(call))
@@ -240,16 +235,24 @@ static bool syncs_for_umount(fuse_req_t req, fuse_ino_t ino)
     return true;
 }
 
+static bool may_have_quotas(const struct mount *mount)
+{
+    const struct mount_options *options = &mount->options;
+    return mount->has_set_quota || (options->has_quotas && options->has_quotas(options->ctx));
+}
+
+/* df(1) shows the tightest quota above a directory. Without a word it looks at the roots of all
+ * mounts, and must not wait for a cell that is out of reach. */
 void op_statfs(fuse_req_t req, fuse_ino_t ino)
 {
     if (syncs_for_umount(req, ino))
         return;
-    if (place_inode(ino) == FS_ROOT_INO) {
+    if (place_inode(ino) == FS_ROOT_INO && !may_have_quotas(fuse_req_userdata(req))) {
         reply_space(fuse_req_userdata(req), req, NULL);
         return;
     }
     struct call *call = call_new(req, FS_GETXATTR, ino);
     call_name(call, QUOTA_ATTRIBUTE);
-    interrupt_spare_root(call); /* of a mounted subdirectory */
+    interrupt_spare_root(call);
     call_run(call, reply_limited);
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "core/base/hex.h"
+#include "core/fs/quota.h"
 #include "core/lock/attribute.h"
 #include "io/fuse/private.h"
 #include "io/fuse/volume_attribute.h"
@@ -42,6 +43,7 @@ void op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *v
         name = (const char *)(in + 1);
         value = name + strlen(name) + 1;
     }
+    call->mount->has_set_quota |= strcmp(name, QUOTA_ATTRIBUTE) == 0;
     name_attribute(call, name);
     op->value = (struct bytes){(const uint8_t *)value, size};
     op->flags = (uint32_t)flags;

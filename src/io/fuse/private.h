@@ -121,6 +121,7 @@ struct mount {
     uv_loop_t *loop;
     struct agent *agent;
     struct mount_options options;
+    bool has_set_quota; /* options.has_quotas may not know of it yet */
     char *dir;
     uint32_t major, minor;        /* of the mounted device */
     int fd;                       /* owned by `session` */

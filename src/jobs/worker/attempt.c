@@ -634,8 +634,7 @@ static bool is_used_up(const struct job *job, const char *attribute)
     struct quota_report quota;
     ssize_t len = fgetxattr(job->dir, attribute, line, sizeof line);
     return len > 0 && quota_read((struct bytes){(uint8_t *)line, (size_t)len}, &quota) &&
-           ((quota.limit_files && quota.used_files >= quota.limit_files) ||
-            (quota.limit_bytes && quota.used_bytes + HEAD_MAX > quota.limit_bytes));
+           (quota.left_files == 0 || quota.left_bytes < HEAD_MAX);
 }
 
 /* With the errno of a write into the job's directory. */

@@ -174,7 +174,7 @@ static void add_quota(struct text *line, const struct fs_op *op)
     static const char *const keys[QUOTA_TYPES] = {
         [QUOTA_USER] = "user", [QUOTA_GROUP] = "group", [QUOTA_DIRECTORY] = "inode"};
     const struct quota_account account = quota_account_named(op);
-    struct quota_limit limit;
+    struct quota_wish limit;
     char size[SIZE_TEXT_MAX];
     INVARIANT(keys[account.type] != NULL);
     text_add(line, " %s=%llu", keys[account.type], (unsigned long long)account.id);
@@ -186,6 +186,13 @@ static void add_quota(struct text *line, const struct fs_op *op)
         text_add(line, " size=%s", size_print(limit.bytes, size));
     if (limit.files)
         text_add(line, " files=%llu", (unsigned long long)limit.files);
+    if (limit.terms.soft_bytes || limit.terms.soft_files)
+        text_add(line, " soft_bytes=%llu soft_files=%llu grace_ms=%llu",
+                 (unsigned long long)limit.terms.soft_bytes,
+                 (unsigned long long)limit.terms.soft_files,
+                 (unsigned long long)limit.terms.grace_ms);
+    if (limit.terms.history_bytes != QUOTA_UNSET)
+        text_add(line, " history_bytes=%llu", (unsigned long long)limit.terms.history_bytes);
 }
 
 void command_log_operation(const char *volume, const char *machine, const struct fs_op *op)

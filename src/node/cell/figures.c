@@ -25,6 +25,7 @@
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/last_backup.h"
 #include "node/metrics/machine.h"
+#include "node/metrics/quotas.h"
 #include "node/metrics/volume.h"
 #include "node/volume_health.h"
 
@@ -327,6 +328,8 @@ static void add_volume(struct cell *cell, struct figures *figures, const struct 
     add_waits(figures, labels, &volume->host->activity, &view.status);
     if (view.status.leads)
         add_group(cell, figures, labels, &view);
+    if (view.status.limits)
+        figures_of_quotas(figures, labels, host_store(volume));
     chunks_figures(volume, figures, labels);
 }
 

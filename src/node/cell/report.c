@@ -162,6 +162,7 @@ static void add_health(struct ask *ask, json_t *answer, const json_t *reports)
         if (!report)
             continue;
         json_object_set_new(row, "usage", usage_in(report));
+        json_object_set(row, "quotas", json_object_get(report, "quotas"));
         volume_health_put(row, report);
         update_other_cell(row, report);
     }

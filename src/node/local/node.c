@@ -117,6 +117,12 @@ static void space(void *ctx, struct env_space *out)
     store_left(node->store, out);
 }
 
+static bool has_quotas(void *ctx)
+{
+    const struct node *node = ctx;
+    return replica_has_limits(node->replica);
+}
+
 enum err node_mount(struct node *node, const struct order *order, struct store_error *error)
 {
     bool others = order->allow_other || node->allow_other || geteuid() == 0;
@@ -141,6 +147,7 @@ enum err node_mount(struct node *node, const struct order *order, struct store_e
                                     .activity = &node->activity,
                                     .on_unmounted = on_unmounted,
                                     .space = space,
+                                    .has_quotas = has_quotas,
                                     .ctx = node};
     enum err err = mount_open(node->env, node->agent, &options, &node->mount, error);
     node->others = err == OK && others;

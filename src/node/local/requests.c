@@ -18,6 +18,7 @@
 #include "node/local/order.h"
 #include "node/local/reading.h"
 #include "node/logging.h"
+#include "node/metrics/quotas.h"
 #include "node/metrics/top.h"
 #include "node/metrics/volume.h"
 #include "node/service.h"
@@ -246,6 +247,8 @@ static void request_metrics(struct node *node, struct control_peer *peer, const 
     (void)order;
     figures_of_process(&figures, labels);
     figures_of_store(&figures, labels, node->store);
+    if (replica_has_limits(node->replica))
+        figures_of_quotas(&figures, labels, node->store);
     if (node->mount)
         figures_of_mount(&figures, labels, node->mount, &node->activity);
     figures_print(&figures, &text);

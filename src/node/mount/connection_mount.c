@@ -19,6 +19,12 @@ void connection_mount_space(void *ctx, struct env_space *out)
         *out = connection->space;
 }
 
+static bool has_quotas(void *ctx)
+{
+    const struct connection *connection = ctx;
+    return connection->stack.remote && remote_has_quotas(connection->stack.remote);
+}
+
 static void give_up(void *ctx)
 {
     connection_give_up(ctx);
@@ -73,6 +79,7 @@ struct mount_options connection_mount_options(struct connection *connection)
                                   .allow_other = geteuid() == 0,
                                   .untrusted = connection->guest,
                                   .space = connection_mount_space,
+                                  .has_quotas = has_quotas,
                                   .stalled = stalled,
                                   .give_up = give_up,
                                   .merges = merges,

@@ -12,15 +12,14 @@
 #include "core/fs/quota.h"
 #include "sim/cluster/cluster.h"
 
-#define MS        UINT64_C(1000000)
-#define NAME_MOST 64u
+#define MS UINT64_C(1000000)
 
 struct cluster_limits {
     struct request request; /* comes first */
     struct env_timer timer;
     struct cluster *cluster;
     uint64_t mean_ns;
-    char name[NAME_MOST], value[NAME_MOST];
+    char name[QUOTA_NAME_MAX], value[QUOTA_TEXT_MAX];
     bool asks;
     uint64_t done, refused;
 };
@@ -50,6 +49,11 @@ static uint64_t draw_inode(const struct cluster *cluster)
     return ino ? ino : FS_ROOT_INO;
 }
 
+static uint32_t draw_user(struct run *run)
+{
+    return run_below(run, 3) ? run_below(run, 32) : QUOTA_DEFAULT_ID;
+}
+
 static void draw(struct cluster_limits *limits)
 {
     struct run *run = cluster_run(limits->cluster);
@@ -62,9 +66,12 @@ static void draw(struct cluster_limits *limits)
     else if (what < 7)
         snprintf(limits->name, sizeof limits->name, "%s0", QUOTA_ATTRIBUTE_GROUP);
     else
-        snprintf(limits->name, sizeof limits->name, "%s%u", QUOTA_ATTRIBUTE_USER,
-                 run_below(run, 32));
-    snprintf(limits->value, sizeof limits->value, "bytes=%u files=%u", pages * PAGE_BYTES, files);
+        quota_attribute_of((struct quota_account){QUOTA_USER, draw_user(run)}, limits->name);
+    struct quota_wish wish = {(uint64_t)pages * PAGE_BYTES, files, QUOTA_NO_TERMS};
+    if (run_below(run, 2))
+        wish.terms = (struct quota_terms){wish.bytes / 2, wish.files / 2, run_below(run, 2000),
+                                          pages ? 8 * wish.bytes : QUOTA_UNSET};
+    quota_print_wish(&wish, limits->value);
     op->code = run_below(run, 3) ? FS_SETXATTR : FS_REMOVEXATTR;
     op->name = bytes_from(limits->name);
     if (op->code == FS_SETXATTR)

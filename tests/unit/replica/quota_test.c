@@ -17,6 +17,7 @@
 #include "core/base/chance.h"
 #include "core/fs/check.h"
 #include "core/fs/quota.h"
+#include "core/replica/group.h"
 #include "fixture.h"
 
 #define S     UINT64_C(1000000000)
@@ -472,6 +473,232 @@ static void always_exact(void **state)
     }
 }
 
+/* --- defaults, soft limits and history --- */
+
+#define OF_ANNA  QUOTA_ATTRIBUTE_USER "1000"
+#define DEFAULTS QUOTA_ATTRIBUTE_USER "default"
+#define KEEP     (80 * S)
+
+static enum err truncate_to(struct fixture *f, uint64_t ino, uint64_t size)
+{
+    struct request request = {};
+    request_for(&request, FS_SETATTR, ino);
+    request.op.set = FS_SET_SIZE;
+    request.op.attr.size = size;
+    const enum err err = fixture_run(f, &request, NULL);
+    request_free(&request);
+    return err;
+}
+
+static void defaults_hold_who_has_no_limit(void **)
+{
+    struct fixture f;
+    fixture_new(&f, NULL);
+    const uint64_t early = make(&f, FS_MKNOD, FS_ROOT_INO, "early", ANNA);
+    assert_int_equal(write_to(&f, early, 3 * KIB_4), OK);
+    assert_int_equal(limit(&f, FS_ROOT_INO, DEFAULTS, "bytes=16384 files=2"), OK);
+    settle(&f);
+    assert_int_equal(write_to(&f, early, 5 * KIB_4), ERR_DQUOT);
+    assert_int_equal(report(&f, FS_ROOT_INO, OF_ANNA).inherited, 1);
+    /* A user who has no file yet must not write back, either. */
+    const uint64_t bit = quota_bit((struct quota_account){QUOTA_USER, 7});
+    assert_true(replica_near_limits(f.replica, 1) & bit);
+    const uint64_t late = make(&f, FS_MKNOD, FS_ROOT_INO, "late", 7);
+    assert_int_equal(write_to(&f, late, 5 * KIB_4), ERR_DQUOT);
+    assert_int_equal(write_to(&f, late, 4 * KIB_4), OK);
+    assert_int_equal(write_to(&f, make(&f, FS_MKNOD, FS_ROOT_INO, "roots", 0), 9 * KIB_4), OK);
+    assert_int_equal(limit(&f, FS_ROOT_INO, OF_ANNA, "bytes=40960"), OK);
+    assert_int_equal(write_to(&f, early, 5 * KIB_4), OK);
+    assert_int_equal(limit(&f, FS_ROOT_INO, OF_ANNA, NULL), OK);
+    assert_int_equal(write_to(&f, early, 6 * KIB_4), ERR_DQUOT);
+    assert_int_equal(limit(&f, FS_ROOT_INO, DEFAULTS, NULL), OK);
+    settle(&f);
+    assert_int_equal(records(&f, QUOTA_HEAD), 0);
+    fixture_free(&f);
+}
+
+static void soft_limits_end_with_their_grace(void **)
+{
+    struct fixture f;
+    fixture_new(&f, NULL);
+    assert_int_equal(limit(&f, FS_ROOT_INO, OF_ANNA, "hard_bytes=4096 soft_bytes=8192"), ERR_INVAL);
+    assert_int_equal(
+        limit(&f, FS_ROOT_INO, DEFAULTS, "hard_bytes=40960 soft_bytes=8192 grace_ms=100000"), OK);
+    settle(&f);
+    const uint64_t file = make(&f, FS_MKNOD, FS_ROOT_INO, "file", ANNA);
+    assert_int_equal(write_to(&f, file, 2 * KIB_4), OK);
+    assert_int_equal(report(&f, FS_ROOT_INO, OF_ANNA).grace_left_ms, QUOTA_UNSET);
+    for (int round = 0; round < 2; round++) {
+        assert_int_equal(write_to(&f, file, 3 * KIB_4), OK);
+        sim_advance(f.sim, 60 * S);
+        assert_int_equal(write_to(&f, file, 11 * KIB_4), ERR_DQUOT);
+        assert_int_equal(write_to(&f, file, 5 * KIB_4), OK); /* which restarts nothing */
+        assert_in_range(report(&f, FS_ROOT_INO, OF_ANNA).grace_left_ms, 39000, 40000);
+        sim_advance(f.sim, 41 * S);
+        assert_int_equal(write_to(&f, file, 6 * KIB_4), ERR_DQUOT);
+        assert_int_equal(write_to(&f, file, 5 * KIB_4), OK);
+        assert_int_equal(report(&f, FS_ROOT_INO, OF_ANNA).left_bytes, 0);
+        assert_int_equal(truncate_to(&f, file, 4 * KIB_4), OK);
+        assert_int_equal(write_to(&f, file, 5 * KIB_4), ERR_DQUOT);
+        assert_int_equal(truncate_to(&f, file, 2 * KIB_4), OK);
+    }
+    /* A soft limit below the use begins its period when it is set; a restart keeps that. */
+    const uint64_t dir = make(&f, FS_MKDIR, FS_ROOT_INO, "d", 0);
+    assert_int_equal(limit(&f, dir, QUOTA_ATTRIBUTE, "files=9"), OK);
+    make(&f, FS_MKNOD, dir, "a", 0);
+    assert_int_equal(limit(&f, dir, QUOTA_ATTRIBUTE, "soft_files=1 grace_ms=10000"), OK);
+    sim_advance(f.sim, 11 * S);
+    fixture_sync(&f);
+    fixture_restart(&f, false);
+    assert_int_equal(report(&f, dir, QUOTA_ATTRIBUTE).counted, 100);
+    assert_int_not_equal(report(&f, dir, QUOTA_ATTRIBUTE).grace_left_ms, QUOTA_UNSET);
+    assert_int_equal(limit(&f, dir, QUOTA_ATTRIBUTE, NULL), OK);
+    assert_int_equal(limit(&f, FS_ROOT_INO, DEFAULTS, NULL), OK);
+    settle(&f);
+    assert_int_equal(records(&f, QUOTA_HEAD), 0);
+    fixture_free(&f);
+}
+
+/* Anna has 16 pages, and as much for history. Returns her file, of 8 pages. */
+static uint64_t begin_with_versions(struct fixture *f)
+{
+    fixture_new(f, NULL);
+    store_set_policy(f->store, (struct version_policy){.keep_ns = KEEP});
+    assert_int_equal(limit(f, FS_ROOT_INO, OF_ANNA, "bytes=65536"), OK);
+    settle(f);
+    const uint64_t file = make(f, FS_MKNOD, FS_ROOT_INO, "file", ANNA);
+    assert_int_equal(write_to(f, file, 8 * KIB_4), OK);
+    return file;
+}
+
+static uint64_t history_pages(struct fixture *f)
+{
+    return report(f, FS_ROOT_INO, OF_ANNA).used_history / KIB_4;
+}
+
+static void history_counts_until_it_expires(void **)
+{
+    struct fixture f;
+    const uint64_t file = begin_with_versions(&f);
+    assert_int_equal(history_pages(&f), 0);
+    assert_int_equal(write_to(&f, file, 10 * KIB_4), OK);
+    assert_int_equal(history_pages(&f), 8);
+    sim_advance(f.sim, KEEP / 2);
+    assert_int_equal(write_to(&f, file, 10 * KIB_4), OK);
+    assert_int_equal(write_to(&f, file, 4 * KIB_4), ERR_DQUOT);
+    assert_int_equal(report(&f, FS_ROOT_INO, OF_ANNA).left_bytes / KIB_4, 3);
+    assert_int_equal(write_to(&f, file, 3 * KIB_4), OK);
+    /* She can cut and remove, but that frees nothing yet. */
+    assert_int_equal(truncate_to(&f, file, 10 * KIB_4 - 1), OK);
+    assert_int_equal(truncate_to(&f, file, 5 * KIB_4), OK);
+    drop(&f, FS_ROOT_INO, "file");
+    assert_int_equal(history_pages(&f), 32);
+    const struct asked create = {.code = FS_MKNOD, .ino = FS_ROOT_INO, .name = "new", .uid = ANNA};
+    assert_int_equal(ask(&f, &create), ERR_DQUOT);
+    check(&f);
+    sim_advance(f.sim, KEEP / 2 - S);
+    assert_int_equal(history_pages(&f), 32);
+    sim_advance(f.sim, 2 * S);
+    assert_int_equal(history_pages(&f), 24);
+    assert_int_equal(ask(&f, &create), OK);
+    store_set_policy(f.store, (struct version_policy){});
+    assert_int_equal(report(&f, FS_ROOT_INO, OF_ANNA).used_history, QUOTA_UNSET);
+    assert_int_equal(limit(&f, FS_ROOT_INO, OF_ANNA, NULL), OK);
+    settle(&f);
+    assert_int_equal(records(&f, QUOTA_HEAD), 0);
+    fixture_free(&f);
+}
+
+/* Round `i` of one way to make history without keeping anything. */
+static enum err churn(struct fixture *f, int way, uint64_t file, uint32_t i)
+{
+    static const char long_value[] = {[0 ... 9999] = 'x', 0};
+    struct asked a = {.ino = FS_ROOT_INO, .name = "other", .uid = ANNA};
+    switch (way) {
+    case 0:
+        a.code = i % 2 ? FS_UNLINK : FS_MKNOD;
+        return ask(f, &a);
+    case 1:
+        a.code = i % 2 ? FS_RMDIR : FS_MKDIR;
+        return ask(f, &a);
+    case 2:
+        return limit(f, file, "user.note", long_value + i % 2);
+    case 3:
+        return truncate_to(f, file, 8 * KIB_4 - 1 - i);
+    case 4:
+        sim_advance(f->sim, FS_TICK_NS); /* or the inode would stay the same */
+        return ask(f, &(struct asked){.code = FS_SETATTR, .ino = file, .size = ANNA});
+    default:
+        a.code = FS_TMPFILE;
+        return ask(f, &a) == OK ? write_to(f, made.ino, 4 * KIB_4) : ERR_DQUOT;
+    }
+}
+
+static void every_kind_of_churn_ends(void **)
+{
+    for (int way = 0; way < 6; way++) {
+        struct fixture f;
+        const uint64_t file = begin_with_versions(&f);
+        const uint64_t hers = make(&f, FS_MKDIR, FS_ROOT_INO, "hers", ANNA);
+        const uint64_t before = store_live_bytes(f.store);
+        enum err err = OK;
+        for (uint32_t i = 0; i < 2000 && err == OK; i++)
+            err = churn(&f, way, file, i);
+        if (err != ERR_DQUOT)
+            fail_msg("way %d ends with %s", way, err_name(err));
+        assert_in_range(history_pages(&f), 20, 40);
+        assert_in_range(store_live_bytes(f.store) - before, 0, 100 * KIB_4);
+        drop(&f, FS_ROOT_INO, "file");
+        make(&f, FS_MKNOD, hers, "of another user", 7);
+        check(&f);
+        fixture_free(&f);
+    }
+}
+
+static void a_file_that_gets_a_name_is_no_history(void **)
+{
+    struct fixture f;
+    begin_with_versions(&f);
+    const uint64_t draft = make(&f, FS_TMPFILE, FS_ROOT_INO, "", ANNA);
+    assert_int_equal(write_to(&f, draft, 6 * KIB_4), OK);
+    assert_int_equal(history_pages(&f), 6);
+    const struct asked link = {.code = FS_LINK, .ino = draft, .ino2 = FS_ROOT_INO, .name2 = "done"};
+    assert_int_equal(ask(&f, &link), OK);
+    assert_int_equal(history_pages(&f), 0);
+    fixture_free(&f);
+}
+
+static bool upgraded;
+
+static bool all_have(const struct group *, enum wire_feature)
+{
+    return upgraded;
+}
+
+/* Q9: beside release 0.6 the records, and so the decisions, are those of 0.6. */
+static void older_replicas_get_no_annex(void **)
+{
+    static const struct group_ops ops = {.all_have = all_have};
+    static const struct group group = {.ops = &ops};
+    struct fixture f;
+    fixture_new(&f, NULL);
+    replica_set_group(f.replica, &group);
+    store_set_policy(f.store, (struct version_policy){.keep_ns = KEEP});
+    assert_int_equal(limit(&f, FS_ROOT_INO, DEFAULTS, "bytes=65536"), ERR_NOTSUP);
+    assert_int_equal(limit(&f, FS_ROOT_INO, OF_ANNA, "soft_bytes=65536"), ERR_NOTSUP);
+    assert_int_equal(limit(&f, FS_ROOT_INO, OF_ANNA, "bytes=65536"), OK);
+    settle(&f);
+    const uint64_t file = make(&f, FS_MKNOD, FS_ROOT_INO, "file", ANNA);
+    for (int i = 0; i < 5; i++)
+        assert_int_equal(write_to(&f, file, 12 * KIB_4), OK);
+    assert_int_equal(records(&f, QUOTA_HEAD), records(&f, QUOTA_USER) + 1);
+    upgraded = true;
+    assert_int_equal(write_to(&f, file, 12 * KIB_4), OK);
+    upgraded = false; /* a replica that has not been heard yet */
+    assert_int_equal(write_to(&f, file, 12 * KIB_4), ERR_DQUOT);
+    fixture_free(&f);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -483,6 +710,12 @@ int main(int argc, char **argv)
         cmocka_unit_test(agents_hear_of_limits_in_time),
         cmocka_unit_test(who_may),
         cmocka_unit_test(always_exact),
+        cmocka_unit_test(defaults_hold_who_has_no_limit),
+        cmocka_unit_test(soft_limits_end_with_their_grace),
+        cmocka_unit_test(history_counts_until_it_expires),
+        cmocka_unit_test(every_kind_of_churn_ends),
+        cmocka_unit_test(a_file_that_gets_a_name_is_no_history),
+        cmocka_unit_test(older_replicas_get_no_annex),
     };
     if (!mutant_options(argc, argv))
         return 2;

@@ -406,7 +406,8 @@ static bool same_head(const struct wire_head *a, const struct wire_head *b)
            a->numbers.from == b->numbers.from && a->numbers.to == b->numbers.to &&
            a->space.total == b->space.total && a->space.left == b->space.left &&
            a->space.state == b->space.state && a->space.limits == b->space.limits &&
-           same_lists(a, b) && same_bytes(a->head, b->head) && same_bytes(a->text, b->text) &&
+           a->space.has_quotas == b->space.has_quotas && same_lists(a, b) &&
+           same_bytes(a->head, b->head) && same_bytes(a->text, b->text) &&
            a->all_references == b->all_references && same_bytes(a->references, b->references) &&
            a->near_trees_hash == b->near_trees_hash && same_bytes(a->near_trees, b->near_trees) &&
            same_position(&a->position, &b->position) && same_bytes(a->body, b->body) &&

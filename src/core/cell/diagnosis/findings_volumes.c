@@ -13,6 +13,7 @@
 OF_VOLUME(volume_deleted, "volume-deleted", "@ is deleted", "@ are deleted");
 OF_VOLUME(volume_unreplicated, "volume-unreplicated", "@ has only one replica",
           "@ have only one replica each");
+OF_VOLUME(quota_reached, "quota-reached", "Quotas are reached in @", NULL);
 OF_VOLUME(replica_failed, "replica-failed", "A replica of @ is not running",
           "Replicas of @ are not running");
 OF_VOLUME(import_unfinished, "import-unfinished", "Another cell still imports @", NULL);
@@ -228,6 +229,28 @@ static void check_redundancy(struct exam *exam, const struct volume_report *volu
              "data. Keep backups, or add nodes and set replicas=3 in its contract");
 }
 
+/* The quotas do their job, so the cell stays healthy. */
+static void check_quotas(struct exam *exam, const struct volume_report *volume)
+{
+    const struct {
+        unsigned long long count;
+        const char *state;
+    } rows[] = {{volume->quotas.expired.n, "past the grace period"},
+                {volume->quotas.full.n, "at 90 % of the hard limit or more"},
+                {volume->quotas.history_full.n, "nearly used up by old versions and the trash"},
+                {volume->quotas.in_grace.n, "over the soft limit"}};
+    struct text words = {};
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        if (rows[i].count)
+            text_add(&words, "%s%llu %s", words.len ? "; " : "", rows[i].count, rows[i].state);
+    if (words.len)
+        hint_here(exam,
+                  FIND(exam, &quota_reached, SEVERITY_NOTICE, volume->name, "quotas: %s",
+                       text_string(&words)),
+                  "to see whose", ARGV("quota", "show", volume->name));
+    text_free(&words);
+}
+
 void check_volumes(struct exam *exam)
 {
     EACH_ROW (volume, exam->facts->volumes) {
@@ -238,5 +261,6 @@ void check_volumes(struct exam *exam)
             check_health(exam, volume);
         check_other_cell(exam, volume);
         check_redundancy(exam, volume);
+        check_quotas(exam, volume);
     }
 }

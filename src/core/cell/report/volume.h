@@ -84,6 +84,10 @@ DECLARE_REPORT(quorum_report, QUORUM_REPORT);
     F(COUNT, fullest_percent) F(FLAG, searching) F(TEXT, s3_failure) F(TEXT, cold_obstacle)
 DECLARE_REPORT(chunks_report, CHUNKS_REPORT);
 
+/* How many accounts have each state of core/replica/quota_survey.h. */
+#define QUOTAS_REPORT(F) F(COUNT, in_grace) F(COUNT, history_full) F(COUNT, full) F(COUNT, expired)
+DECLARE_REPORT(quotas_report, QUOTAS_REPORT);
+
 #define BLOCKER_REPORT(F) F(NAME, machine) F(NAME, why)
 DECLARE_REPORT(blocker_report, BLOCKER_REPORT);
 
@@ -190,6 +194,7 @@ DECLARE_REPORT(rescue_report, RESCUE_REPORT);
     F(COUNT, snapshot_count) F(MARK, size_reached) F(SPACE, volume_use) \
     F(ROWS, no_space, place_report) F(ROWS, liars, faulty_report) F(PART, chunks, chunks_report) \
     F(ROWS, silent_clients, silent_client_report) F(COUNT, held_ms) SELF_REPORT(F) \
+    F(PART, quotas, quotas_report) \
     /* of all replicas. `cause`: why none can take over. `cloned`: a clone may have the data */ \
     F(ROWS, evidence, evidence_report) F(PART, registry_quorum, quorum_report) F(TEXT, cause) \
     F(NODE, cloned) F(PART, rescue, rescue_report) \

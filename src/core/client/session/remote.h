@@ -162,6 +162,7 @@ uint64_t remote_silent(const struct remote *remote);
 /* What the disks of the volume have left: as of the last few seconds, when it is asked for now and
  * then. False: nothing was said of it yet. */
 bool remote_space(struct remote *remote, struct env_space *out);
+bool remote_has_quotas(const struct remote *remote); /* likewise */
 
 /* By which the replicas know a request that has been sent. */
 struct remote_identity {

@@ -187,6 +187,11 @@ void session_renewed(struct remote *remote, uint32_t from, const struct message 
         locate_serves(remote);
 }
 
+bool remote_has_quotas(const struct remote *remote)
+{
+    return remote->space.has_quotas;
+}
+
 bool remote_space(struct remote *remote, struct env_space *out)
 {
     uint64_t now = remote_now(remote);

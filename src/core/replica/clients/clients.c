@@ -43,6 +43,7 @@ struct clients *clients_new(const struct clients_options *options)
     c->registry = manager->registry;
     c->store = options->store;
     c->replica = options->replica;
+    replica_set_group(c->replica, c->group);
     c->contract = *manager->contract;
     c->server = c->contract.server == SERVER_STATELESS ? &server_stateless : &server_stateful;
     c->timing = *options->timing;

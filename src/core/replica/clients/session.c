@@ -219,6 +219,7 @@ struct message session_answer(struct clients *c, const struct message *question,
         c, question->kind == MESSAGE_OPEN ? &question->open.position : &question->renew.position);
     c->group->ops->tell_room(c->group, &m);
     m.terms.space.near_quota = replica_near_limits(c->replica, c->session_count);
+    m.terms.space.has_quotas = replica_has_limits(c->replica);
     m.terms.near_trees = replica_near_trees(c->replica, NULL);
     m.terms.direct_least = chunk_direct_least(replica_chunks(c->replica));
     return m;

@@ -11,6 +11,7 @@
 #include "io/json.h"
 #include "io/json_name.h"
 #include "node/cell/ask.h"
+#include "node/cell/calls.h"
 #include "node/cell/figures.h"
 #include "node/cell/health/evidence.h"
 #include "node/cell/migration/migration.h"
@@ -21,6 +22,7 @@
 #include "node/cell/report.h"
 #include "node/cell/requests.h"
 #include "node/cell/volumes/host.h"
+#include "node/metrics/quotas.h"
 #include "node/volume_health.h"
 
 #define SILENT_MS    5000u /* a node that did not answer counts as gone for so long */
@@ -336,13 +338,47 @@ static json_t *compose_now(struct cell *cell, const struct gathered *all, uint32
 }
 
 /* For Prometheus, of any node. */
+static bool is_bound(const struct ask *ask)
+{
+    const struct identity *who =
+        ask->control ? NULL : transport_who(ask->cell->transport, ask->peer);
+    return ask->role == GATE_CLIENT && (!who || who->uid != IDENTITY_UID_ANY);
+}
+
+/* A bound client must not learn what other users use. */
+static void answer_bound(void *ctx, enum err err, json_t *answer)
+{
+    struct ask *ask = ctx;
+    struct text text = {};
+    if (err != OK) {
+        ask_fail(ask, err, "The node did not answer: %s.", err_text(err));
+        return;
+    }
+    for (const char *line = json_get_string(answer, "text"); line && *line;) {
+        const size_t len = strcspn(line, "\n");
+        if (strncmp(line, QUOTA_METRICS, strlen(QUOTA_METRICS)) != 0)
+            text_add(&text, "%.*s\n", (int)len, line);
+        line += len + (line[len] == '\n');
+    }
+    if (json_get_string(answer, "text"))
+        json_object_set_new(answer, "text", json_string(text_string(&text)));
+    text_free(&text);
+    ask_finish(ask, json_incref(answer));
+}
+
 void request_figures(struct ask *ask)
 {
     const struct cell_node *node = ask_node(ask, "node");
     if (!node)
         return;
     const char *after = json_get_string(ask->json, "after");
-    if (node->record.number != ask->cell->file.node)
+    if (is_bound(ask))
+        call_node(ask->cell, node->record.number,
+                  &(struct call_options){.json = json_incref(ask->json),
+                                         .timeout_ms = FIGURES_MS,
+                                         .done = answer_bound,
+                                         .ctx = ask});
+    else if (node->record.number != ask->cell->file.node)
         ask_forward(ask, node->record.number, FIGURES_MS);
     else if (after)
         cell_figures_part(ask, after);

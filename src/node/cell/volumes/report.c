@@ -9,6 +9,7 @@
 #include "core/cell/presence.h"
 #include "core/cell/report/verdict.h"
 #include "core/contract/traits.h"
+#include "core/replica/quota_survey.h"
 #include "core/store/snapshots.h"
 #include "node/cell/chunks/report.h"
 #include "node/cell/chunks/returning.h"
@@ -257,6 +258,18 @@ static void add_manager(struct reporter *r)
             true, status->liars[i].node, count_of(status->liars[i].place), status->liars[i].what};
 }
 
+static void add_quotas(struct reporter *r, struct store *store)
+{
+    uint32_t counts[QUOTA_HEALTHS];
+    if (r->view.status.limits && quota_census(store, counts) == OK)
+        r->report.quotas =
+            (struct quotas_report){.known = true,
+                                   .in_grace = count_of(counts[QUOTA_IN_GRACE]),
+                                   .history_full = count_of(counts[QUOTA_HISTORY_FULL]),
+                                   .full = count_of(counts[QUOTA_FULL]),
+                                   .expired = count_of(counts[QUOTA_EXPIRED])};
+}
+
 static void add_store(struct reporter *r, struct store *store)
 {
     struct volume_report *report = &r->report;
@@ -306,6 +319,7 @@ json_t *report_volume(struct cell *cell, const struct cell_volume *volume)
     if (r.view.known) {
         add_manager(&r);
         add_store(&r, host_store(volume));
+        add_quotas(&r, host_store(volume));
     }
     json_t *json = finish(&r);
     json_object_set_new(json, "ok", json_true());

@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: MIT
+ *
+ * quota_state.h: one account as a whole, and what its quota permits: defaults, soft limits and the
+ * charge for old versions. quota.h has the accounts, their hard limits and their use.
+ *
+ * Definitions
+ *   history    the bytes of old versions and removed files that are charged to an account
+ *   ceiling    the most that use and history may be together: the hard limit plus an allowance
+ *   overdraft  history that was added beyond the ceiling, by changes that store no data
+ *   annex      an account's records of terms and of standing
+ *
+ * Invariants
+ *   Q5  A user or group without a limit has the limit and the terms of QUOTA_DEFAULT_ID, unless
+ *       its ID is 0.
+ *   Q6  A grace period runs from the record that leaves a use above its soft limit, until one
+ *       leaves it there no more. After the period the soft limit acts as a hard one.
+ *   Q7  History is charged in the record that supersedes the data, if the account has a ceiling. A
+ *       charge ends no earlier than the retention of its versions, and at most an eighth later.
+ *   Q8  No quota refuses a change that only removes files or pages.
+ *   Q9  The annex has keys that release 0.6 never reads when it commits. A volume gets its first
+ *       one only when all its replicas have WIRE_FEATURE_QUOTA_TERMS.
+ */
+#ifndef PACTFS_FS_QUOTA_STATE_H
+#define PACTFS_FS_QUOTA_STATE_H
+
+#include "core/fs/quota.h"
+
+#define QUOTA_CHARGES     10u
+#define QUOTA_ANNEX_BYTES (32u + QUOTA_CHARGES * 16u) /* of a record, at most */
+
+/* Times are nanoseconds since 1970. */
+struct quota_standing {
+    uint64_t bytes_over_ns, files_over_ns; /* when the grace period began; 0: none runs */
+    uint64_t overdraft;
+    uint32_t count;
+    struct quota_charge {
+        uint64_t at_ns, bytes; /* superseded then, or shortly before */
+    } charges[QUOTA_CHARGES];  /* the oldest first */
+};
+
+enum quota_origin {
+    QUOTA_UNLIMITED,
+    QUOTA_OWN,
+    QUOTA_INHERITED, /* Q5 */
+};
+
+struct quota_state {
+    struct quota_account account;
+    enum quota_origin origin;
+    struct quota_limit limit;
+    struct quota_terms terms;
+    struct quota_use use;
+    struct quota_standing standing;
+};
+
+/* --- the annex --- */
+
+enum quota_annex { QUOTA_TERMS, QUOTA_STANDING };
+
+/* Q9: between the head and the first user. */
+static inline struct object_key quota_annex_key(struct quota_account account, enum quota_annex part)
+{
+    return quota_key(QUOTA_HEAD, (uint64_t)account.type * QUOTA_IDS + account.id, part);
+}
+
+static inline bool quota_is_annex(const struct object_key *key)
+{
+    return quota_is(key) && key->sub > 1 && key->sub < quota_key(QUOTA_USER, 0, false).sub;
+}
+
+struct quota_account quota_annex_of(const struct object_key *key, enum quota_annex *part);
+
+/* Into `out`, of QUOTA_ANNEX_BYTES, or from bytes: false when they are no such record. */
+struct bytes quota_terms_encode(const struct quota_terms *terms, uint8_t *out);
+/* Empty: the standing needs no record. */
+struct bytes quota_standing_encode(const struct quota_standing *standing, uint8_t *out);
+bool quota_terms_decode(struct bytes value, struct quota_terms *out);
+bool quota_standing_decode(struct bytes value, struct quota_standing *out);
+
+/* --- loading --- */
+
+struct quota_source {
+    enum err (*get)(void *ctx, struct object_key key, struct object_version *out);
+    void *ctx;
+    bool annexed; /* false: the volume is known to have no annex and no default */
+};
+
+/* The state as it is stored. CORRUPT, or an error of the source. */
+enum err quota_load(const struct quota_source *source, struct quota_account account,
+                    struct quota_state *out);
+/* The same, for a state that has its own limit, if any, and its use already. */
+enum err quota_load_annex(const struct quota_source *source, struct quota_state *state);
+
+/* --- judging --- */
+
+/* Drops the charges and grace periods that have ended. The functions below need that first. */
+void quota_age(struct quota_state *state, const struct version_window *time);
+
+uint64_t quota_history(const struct quota_state *state);
+/* 0: there is none, because the volume keeps no versions or the account has no limit on bytes. */
+uint64_t quota_ceiling(const struct quota_state *state, const struct version_window *time);
+/* The limits in force at that time (Q6); 0: none. */
+struct quota_limit quota_enforced(const struct quota_state *state, uint64_t now_ns);
+/* Everything but `counted`, and without regard to the directories above. */
+struct quota_report quota_report_of(const struct quota_state *state,
+                                    const struct version_window *time);
+
+/* What one record does to one account. */
+struct quota_change {
+    int64_t pages, files;
+    uint64_t nameless; /* pages of a file that grows, and has no name: it must not by itself be
+                          larger than what is left */
+    int64_t history;   /* bytes; negative when a file without a name gets one */
+    bool stores;       /* it writes data that a program has given */
+};
+
+/* Applies the change. False: the quota forbids it. */
+[[nodiscard]] bool quota_apply(struct quota_state *state, const struct quota_change *change,
+                               const struct version_window *time);
+
+#endif
