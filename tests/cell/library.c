@@ -80,7 +80,8 @@ static void names(void)
         .op = PACTFS_READLINK, .path = "s", .buf = target, .size = sizeof target};
     IS(pactfs_do(volume, &link), 3);
     IS(pactfs_stat(volume, NULL, "s/f", &st), 0);
-    CHECK(S_ISREG(st.st_mode) && st.st_size == 4 && st.st_nlink == 1 && st.st_mtim.tv_sec > 1e9);
+    CHECK(S_ISREG(st.st_mode) && st.st_size == 4 && st.st_nlink == 1 &&
+          st.st_mtim.tv_sec > 1000000000);
     IS(do_op(PACTFS_LINK, "s/f", "hard", 0), 0);
     IS(pactfs_rename(volume, NULL, "d/e/f", "moved"), 0);
     IS(pactfs_stat(volume, NULL, "d/e/f", &st), -ENOENT);

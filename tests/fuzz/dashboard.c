@@ -38,8 +38,8 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
     static const char *const texts[] = {
         "Bearer 0123456789abcdef",
         "bearer ",
-        "{\"slot_s\":10,\"first\":1000400,\"rows\":{\"calls\":[1,null,3],\"bytes\":[1],"
-        "\"behind\":[9223372036854775807],\"took_us\":[-5,7]}}",
+        ("{\"slot_s\":10,\"first\":1000400,\"rows\":{\"calls\":[1,null,3],\"bytes\":[1],"
+         "\"behind\":[9223372036854775807],\"took_us\":[-5,7]}}"),
     };
     if (number >= sizeof texts / sizeof texts[0])
         return 0;

@@ -51,8 +51,8 @@ size_t fuzz_seed(unsigned number, uint8_t *out)
         "{\"result\":{\"header\":{},\"canceled\":true,\"compact_revision\":\"30\"}}",
         "{\"error\":\"etcdserver: no\",\"message\":\"etcdserver: no\",\"code\":14}",
         "{\"error\":{\"grpc_code\":11,\"message\":\"gone\"}}",
-        "{\"member\":{\"ID\":\"7\"},\"members\":[{\"ID\":\"5\",\"name\":\"a\",\"peerURLs\":["
-        "\"http://h:1\"],\"clientURLs\":[\"http://h:2\"]},{\"ID\":\"6\",\"isLearner\":true}]}",
+        ("{\"member\":{\"ID\":\"7\"},\"members\":[{\"ID\":\"5\",\"name\":\"a\",\"peerURLs\":["
+         "\"http://h:1\"],\"clientURLs\":[\"http://h:2\"]},{\"ID\":\"6\",\"isLearner\":true}]}"),
         "{\"result\":{\"ID\":\"12345\",\"TTL\":\"2\"}}",
     };
     if (number >= sizeof seeds / sizeof seeds[0])

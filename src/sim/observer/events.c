@@ -193,8 +193,8 @@ void observer_node_loses(struct observer *o, uint32_t node)
                   "a situation for each role, in their order");
     const struct observed *r = o ? replica_of(o, node) : NULL;
     if (r && r->env)
-        run_situation(o->run,
-                      (enum situation)(SITUATION_BROKEN_LOOKING + r->probe.role - ROLE_STARTING));
+        run_situation(o->run, (enum situation)(SITUATION_BROKEN_LOOKING +
+                                               (int)(r->probe.role - ROLE_STARTING)));
 }
 
 void observer_client_heard(struct observer *o, const struct cluster_agent *agent, uint32_t from,

@@ -390,7 +390,7 @@ static void the_holder_sees_the_next_clients_change(void **state)
     request.done = answered;
     request.ctx = &done;
     assert_false(executor->ops->execute(executor, &request));
-    for (uint32_t i = 0; !done; i++) {
+    for (uint32_t i = 0; !*(const bool *)request.ctx; i++) {
         assert_true(i < 1000);
         append(ann, ino);
         sim_advance(w.sim, MS);

@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "core/base/assert.h"
 #include "core/client/options.h"
 #include "sim/cluster/cluster_contract.h"
 #include "sim/run/run.h"
@@ -145,8 +146,8 @@ static void shipped_scenarios_have_legal_contracts(void **state)
     DIR *dir = opendir(folder);
     uint32_t count = 0;
     (void)state;
-    assert_non_null(dir);
-    for (const struct dirent *entry; dir && (entry = readdir(dir));) {
+    INVARIANT(dir != NULL);
+    for (const struct dirent *entry; (entry = readdir(dir));) {
         if (!strstr(entry->d_name, ".scn"))
             continue;
         struct scenario file = read_scenario(entry->d_name);

@@ -46,7 +46,7 @@ struct quorum_report quorum_report_of(const struct registry_facts *facts, struct
         *ADD_ROW(arena, quorum.members) =
             (struct voter_report){.node = m->node,
                                   .name = m->name,
-                                  .state.is = (enum voter_word)(VOTES_WORKS + m->state)};
+                                  .state.is = (enum voter_word)(VOTES_WORKS + (int)m->state)};
     return quorum;
 }
 
@@ -345,7 +345,7 @@ void report_judge(struct volume_report *row, const struct volume_report *volume,
     struct health_facts facts;
     health_facts_of(volume, &facts);
     const struct volume_health health = health_assess(&facts);
-    row->health.is = (enum health_word)(IS_HEALTHY + health.state);
+    row->health.is = (enum health_word)(IS_HEALTHY + (int)health.state);
     row->health.text = NULL;
     report_complete(volume_report_schema(), row);
     row->health_text = report_text(arena, "%s", health.text);
