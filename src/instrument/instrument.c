@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/base/mutants_strong.h"
+#include "core/base/mutants_bound.h"
 
 uint64_t mark_counts[MARK_COUNT];
 enum mutant mutant_on = MUTANT_NONE;
@@ -20,6 +20,7 @@ struct row {
 static const struct row mutants[MUTANT_ALL] = {
 #define X(name, text) [MUTANT_##name] = {#name, text},
     MUTANT_TABLE(X) MUTANT_TABLE_BYZANTINE(X) MUTANT_TABLE_TIMELINE(X) MUTANT_TABLE_STRONG(X)
+        MUTANT_TABLE_BOUND(X)
 #undef X
 };
 

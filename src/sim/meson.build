@@ -27,6 +27,8 @@ sim_sources += files('cluster/cluster_accidents.c', 'cluster/cluster_connections
 # the machines that mount it
 sim_sources += files('cluster/cluster_absence.c', 'cluster/cluster_agent.c', 'cluster/cluster_grants.c', 'cluster/cluster_lock_files.c', 'cluster/cluster_receipts.c',
   'mount/journal.c', 'mount/kernel.c', 'mount/notifications.c', 'mount/process.c', 'mount/requests.c', 'mount/syscalls.c')
+# clients that are bound to a user, one of which lies
+sim_sources += files('workstations/admin.c', 'workstations/honest.c', 'workstations/rogue.c', 'workstations/workstations.c')
 # several replicated volumes
 sim_sources += files('volumes/system_volumes.c', 'volumes/volumes_client.c')
 # a volume that moves between cells

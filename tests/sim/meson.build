@@ -31,13 +31,13 @@ foreach name : ['two-phase-bank', 'two-phase-lists', 'timestamp-bank', 'timestam
     'cells-steps', 'cells-circle', 'cells-standby', 'cells-promotion', 'cells-contact', 'mirror-detour', 'primary-few-slots', 'primary-delegations', 'primary-backup-reads', 'primary-own-reads',
     'homes-restored', 'homes-restored-votes', 'homes-cloned', 'homes-old-registry', 'shutdown', 'shutdown-votes', 'shutdown-pair',
     'rescue-views', 'rescue-votes', 'chunks-direct', 'tolerance-views', 'tolerance-votes', 'tolerance-lag', 'feed-failovers', 'feed-transactions', 'feed-votes',
-    'byzantine-write-back', 'byzantine-write-lists', 'primary-barrier', 'gossip-barrier', 'gossip-removal']
+    'byzantine-write-back', 'byzantine-write-lists', 'bound-rogue', 'bound-rogue-failovers', 'primary-barrier', 'gossip-barrier', 'gossip-removal']
   primary += files('../../scenarios/' + name + '.scn')
 endforeach
 by_hand = is_variable('manager_instrumented') ? ['--manager', manager_instrumented, '--manager', agent_locks_instrumented, '--manager', agent_leases_instrumented, '--manager', commit_instrumented,
   '--manager', quota_instrumented, '--manager', versions_instrumented, '--manager', voting_model_instrumented, '--manager', oral_instrumented,
   '--manager', departure_instrumented, '--manager', inode_version_instrumented, '--manager', grace_instrumented,
-  '--manager', late_names_instrumented, '--manager', batch_instrumented] : []
+  '--manager', late_names_instrumented, '--manager', batch_instrumented, '--manager', bound_instrumented] : []
 if is_variable('chunk_instrumented')
   by_hand += ['--manager', chunk_instrumented, '--manager', chunk_cold_instrumented, '--manager', chunk_repair_instrumented,
     '--manager', chunk_direct_instrumented, '--manager', agent_direct_instrumented]

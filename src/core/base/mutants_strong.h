@@ -42,7 +42,7 @@ enum mutant_strong {
 #define X(name, text) MUTANT_##name,
     MUTANT_TABLE_STRONG(X)
 #undef X
-        MUTANT_ALL
+        MUTANT_STRONG_END
 };
 
 #endif

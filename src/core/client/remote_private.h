@@ -7,6 +7,7 @@
  *   slot.c       the phases of one slot
  *   session.c    the session, and the inodes that it holds; leaving.c: its end
  *   locks.c      locks of the programs here
+ *   own_user.c   the user to whom it is bound
  *   programs.c   files that this client or another executes
  *   position.c   how much of the history it has seen, and whether the volume has lost that
  *   unstable.c   unsynced changes of locked files, which are sent again after a lapse
@@ -37,6 +38,7 @@
 #include "core/client/session/drain.h"
 #include "core/client/session/leaving.h"
 #include "core/client/session/locks.h"
+#include "core/client/session/own_user.h"
 #include "core/client/session/position.h"
 #include "core/client/session/programs.h"
 #include "core/client/session/remote.h"
@@ -81,6 +83,7 @@ struct remote {
     uint64_t near_trees_hash;    /* 0: they are unknown */
     struct stamp seen;
     struct position position;
+    struct own_user user;
     uint64_t favoured_txn;   /* others' changes wait for it, so it has a slot of its own; or 0 */
     uint64_t transaction_ns; /* when an operation of one was asked for last; 0: never */
     struct holds holds;

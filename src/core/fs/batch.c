@@ -8,6 +8,29 @@
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
 
+bool fs_may_be_written_back(const struct fs_op *op)
+{
+    if (op->txn || op->ino >= FS_VERSIONS_INO)
+        return false;
+    switch (op->code) {
+    case FS_WRITE:
+        return !(op->flags & FS_WRITE_CHANGES);
+    case FS_MKNOD:
+    case FS_MKDIR:
+    case FS_SYMLINK:
+    case FS_LINK:
+    case FS_UNLINK:
+    case FS_RMDIR:
+    case FS_RENAME:
+    case FS_SETATTR:
+    case FS_SETXATTR:
+    case FS_REMOVEXATTR:
+        return true;
+    default:
+        return false;
+    }
+}
+
 static enum fs_batch adds_if(bool harmless)
 {
     return harmless ? FS_BATCH_ADDS : FS_BATCH_NEVER;

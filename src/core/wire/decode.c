@@ -114,6 +114,8 @@ static bool unpack_common(const Pactfs__Wire__Message *head, struct wire_head *o
     out->lost_offset = head->lost_offset;
     out->kept_from = head->kept_from;
     out->sent_ms = head->sent_ms;
+    out->user_digest = head->user_digest;
+    out->wall_ns = head->wall_ns;
     out->sample = head->sample;
     out->offers = head->offers;
     out->pulls_far = head->pulls_far;
@@ -142,6 +144,18 @@ static bool unpack_inos(const Pactfs__Wire__Message *head, struct wire_head *out
     return head->n_inos <= WIRE_ENTRIES_MAX;
 }
 
+static bool unpack_user(const Pactfs__Wire__User *user, struct fs_cred *out)
+{
+    if (!user)
+        return true;
+    *out = (struct fs_cred){.uid = user->uid,
+                            .gid = user->gid,
+                            .groups = user->n_groups ? user->groups : NULL,
+                            .group_count = (uint32_t)user->n_groups,
+                            .bound = true};
+    return user->n_groups <= WIRE_GROUPS_MAX;
+}
+
 static bool unpack_parts(const Pactfs__Wire__Message *head, struct arena *arena,
                          struct wire_head *out)
 {
@@ -161,7 +175,7 @@ static bool unpack_parts(const Pactfs__Wire__Message *head, struct arena *arena,
         return false;
     if (out->kind == MESSAGE_REPLY && !unpack_reply(head, arena, out))
         return false;
-    return wire_unpack_visit(head->visit, &out->visit) &&
+    return wire_unpack_visit(head->visit, &out->visit) && unpack_user(head->user, &out->user) &&
            wire_unpack_resume(head->resume, &out->resume) &&
            wire_unpack_written(head->written, &out->written) &&
            wire_unpack_lease(head->lease, out->kind == MESSAGE_REPLY, arena, &out->lease) &&

@@ -20,6 +20,7 @@ struct packing {
     Pactfs__Wire__Stamp stamps[6];
     Pactfs__Wire__Key keys[2];
     Pactfs__Wire__View view;
+    Pactfs__Wire__User user;
 #if WIRE_VERSION > WIRE_CURRENT
     ProtobufCMessageUnknownField newest;
     uint8_t newest_value;
@@ -33,6 +34,18 @@ static Pactfs__Wire__Stamp *pack_stamp(struct stamp stamp, Pactfs__Wire__Stamp *
     pactfs__wire__stamp__init(out);
     out->time = stamp.time;
     out->node = stamp.node;
+    return out;
+}
+
+static Pactfs__Wire__User *pack_user(const struct fs_cred *user, Pactfs__Wire__User *out)
+{
+    if (!user->bound)
+        return NULL;
+    pactfs__wire__user__init(out);
+    out->uid = user->uid;
+    out->gid = user->gid;
+    out->n_groups = user->group_count;
+    out->groups = (uint32_t *)(uintptr_t)user->groups;
     return out;
 }
 
@@ -111,6 +124,8 @@ static void pack_common(const struct wire_head *message, struct packing *p)
     head->lost_offset = message->lost_offset;
     head->kept_from = message->kept_from;
     head->sent_ms = message->sent_ms;
+    head->user_digest = message->user_digest;
+    head->wall_ns = message->wall_ns;
     head->sample = message->sample;
     head->offers = message->offers;
     head->pulls_far = message->pulls_far;
@@ -154,6 +169,7 @@ static void pack_parts(const struct wire_head *message, struct packing *p, struc
     head->references = wire_binary(message->references);
     head->near_trees = wire_binary(message->near_trees);
     head->scopes = wire_binary(message->scopes);
+    head->user = pack_user(&message->user, &p->user);
     head->timeline = message->position.timeline;
     head->seen_offset = message->position.offset;
     head->stable_offset = message->position.stable;

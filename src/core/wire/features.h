@@ -40,6 +40,7 @@ enum wire_scope {
     X(PROGRAMS, 7, PEER, "does not protect running programs")                          \
     X(COPIED_VERSIONS, 7, PEER, "omits old versions from a state transfer")            \
     X(BUDGETED_BATCHES, 7, REPLICAS, "executes the requests of PBFT without a budget") \
+    X(BOUND_LEASES, 7, CELL, "refuses the changes that a bound client writes back")    \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

@@ -36,26 +36,27 @@ LAYOUT(chunk, SAME(session), SAME(serial), SAME(body), SAME(payload));
 LAYOUT(loan, CLIENT, SAME(serial), SAME(body));
 LAYOUT(moved, CLIENT, SAME(serial), AS(moved.view, view));
 LAYOUT(open, CLIENT, SAME(serial), AS(open.writes_back, behind.able), AS(open.position, position),
-       AS(open.lost_offset, lost_offset));
+       AS(open.lost_offset, lost_offset), SAME(user));
 LAYOUT(renew, CLIENT, AS(renew.sent_ns, serial), AS(renew.caches, caches),
        AS(renew.epoch, lease.epoch), AS(renew.behind, behind), AS(renew.numbers_end, numbers.to),
        AS(renew.resume, resume), AS(renew.position, position), AS(renew.pause_ns, pause_ns),
-       SAME(scopes));
+       SAME(scopes), SAME(user));
 LAYOUT(opened, CLIENT, SAME(serial), AS(terms.view, view), AS(terms.space.total, space.total),
        AS(terms.space.left, space.left), AS(terms.space.near_quota, space.limits),
        AS(terms.space.has_quotas, space.has_quotas), AS(terms.direct_least, count),
-       AS(terms.numbers, numbers), AS(terms.position, position));
+       AS(terms.numbers, numbers), AS(terms.position, position), AS(terms.wall_ns, wall_ns),
+       SAME(user));
 LAYOUT(renewed, CLIENT, AS(terms.view, view), AS(terms.space.total, space.total),
        AS(terms.space.left, space.left), AS(terms.space.near_quota, space.limits),
        AS(terms.space.has_quotas, space.has_quotas), AS(terms.direct_least, count),
        AS(terms.numbers, numbers), AS(terms.lease, lease), AS(terms.sent_ns, serial),
        AS(terms.resume, resume), AS(terms.near_trees, near_trees), AS(terms.position, position),
-       AS(terms.pause_ns, pause_ns));
+       AS(terms.pause_ns, pause_ns), AS(terms.wall_ns, wall_ns), SAME(user));
 LAYOUT(request, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(request.op, op),
        AS(request.seen, last), AS(request.caches, caches), AS(request.durable, durable),
        AS(request.epoch, lease.epoch), AS(request.behind, behind), AS(request.resume, resume),
        AS(request.written, written), AS(request.position, position), AS(request.sent_ms, sent_ms),
-       SAME(scopes));
+       AS(request.user_digest, user_digest), SAME(scopes), SAME(user));
 LAYOUT(reply, CLIENT, SAME(serial), SAME(body), SAME(payload), AS(reply.result, result),
        AS(reply.stamp, stamp), AS(reply.seen, last), AS(reply.before, before),
        AS(reply.parted, parted), AS(reply.followers, behind.followers), AS(reply.lease, lease),

@@ -241,6 +241,7 @@ struct message_terms {
     struct bytes near_trees;
     struct message_seen position;
     uint64_t pause_ns; /* RENEWED: that the client may make; 0: the usual one */
+    uint64_t wall_ns;  /* for a bound client: the replica's clock */
 };
 
 struct message_request {
@@ -254,7 +255,8 @@ struct message_request {
     struct message_resume resume;
     struct message_written written;
     struct message_seen position;
-    uint64_t sent_ms; /* the client's clock, for replica/clients/client_clock.h; or 0 */
+    uint64_t sent_ms;     /* the client's clock, for replica/clients/client_clock.h; or 0 */
+    uint64_t user_digest; /* binding.h: of the user as whom a bound client answers itself; or 0 */
 };
 
 struct message_reply {

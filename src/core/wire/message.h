@@ -63,6 +63,7 @@ struct message {
     uint64_t serial; /* pairs an answer with its question */
     struct message_visit visit;
     struct bytes scopes;  /* scopes.h: set by the node that admits it; empty: no limits */
+    struct fs_cred user;  /* binding.h: likewise, and told to the client; `bound` is set if any */
     struct bytes body;    /* encoded by the scheme, or by core/chunk */
     struct bytes payload; /* decode: what is behind the head. For encode see wire_encode. */
     struct shared *owner; /* of `payload`, or NULL; set by the node that admits it; never sent */

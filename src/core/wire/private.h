@@ -68,7 +68,8 @@ struct wire_head {
     struct bytes references, near_trees;
     uint64_t near_trees_hash;
     struct message_seen position;
-    uint64_t pause_ns, pull, lost_offset, kept_from, sent_ms;
+    struct fs_cred user;
+    uint64_t pause_ns, pull, lost_offset, kept_from, sent_ms, user_digest, wall_ns;
     bool sample, offers, pulls_far;
 };
 

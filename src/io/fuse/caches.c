@@ -336,7 +336,7 @@ void mount_cache_pages(struct mount *mount, bool on)
 {
     const struct mount_options *options = &mount->options;
     char line[200];
-    if (options->editions || options->judged || options->expire_ms || mount->severed)
+    if (options->editions || options->expire_ms || mount->severed)
         return;
     INVARIANT(!on || options->shared);
     const int error = on && mount->cache.paging != KERNEL_PAGING_ON ? notifier_ensure(mount) : 0;

@@ -3,7 +3,8 @@
  * judged.c: a mount whose kernel the replicas do not believe: its machine is bound to one user.
  *
  * Law
- *   G1  Whether a file may be opened, the replicas say, when it is opened.
+ *   G1  Whether a file may be opened, the replicas say, when it is opened. Under a lease the client
+ *       knows their answer (core/client/session/own_user.h).
  *   G2  What is then done through it is permitted for as long as it is open, where they have sealed
  *       that (`server = stateless`); elsewhere it is judged anew each time.
  */
@@ -23,6 +24,10 @@ static void opened(struct call *call)
     struct fuse_file_info fi = {.flags = call->opens};
     if (reply_failed(call))
         return;
+    if (!call->request.result.handle.rights) {
+        shared_open_later(call, shared_open_permitted);
+        return;
+    }
     shared_opened(call->mount, &fi);
     opened_add(call->mount, fi.fh, call->request.op.ino)->handle = call->request.result.handle;
     closing_begun(call->mount, &fi, call->request.op.ino, call->who);
@@ -40,6 +45,7 @@ bool judged_opens(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *f
     struct call *call = call_new(req, FS_OPEN, ino);
     call->request.op.mask = (mode != O_WRONLY ? 4 : 0) | (mode != O_RDONLY ? 2 : 0);
     call->opens = fi->flags;
+    call->opened_node = ino;
     call_run(call, opened);
     return true;
 }

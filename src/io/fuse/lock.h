@@ -46,7 +46,10 @@ void lock_users_restore(struct mount *mount, const struct mount_resumption *how)
 void lock_users_free(struct mount *mount);
 /* What is told of a file that is opened: how it is used, and its number. */
 void shared_opened(struct mount *mount, struct fuse_file_info *fi);
-/* Answers an OPEN that is permitted. */
-void shared_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
+/* They answer an OPEN: one that the grants permit, and one that needs no more checks at all. */
+typedef void shared_opener(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
+shared_opener shared_open, shared_open_permitted;
+/* Goes on with the OPEN that the call has checked, and ends the call. */
+void shared_open_later(struct call *call, shared_opener *open);
 
 #endif

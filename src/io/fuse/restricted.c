@@ -17,11 +17,8 @@ static enum mount_rights rights_of(const struct mount *mount)
 
 static void permitted(struct call *call)
 {
-    struct fuse_file_info fi = {.flags = call->opens};
-    if (reply_failed(call))
-        return;
-    shared_open(call->req, call->opened_node, &fi);
-    call_end(call);
+    if (!reply_failed(call))
+        shared_open_later(call, shared_open);
 }
 
 bool restricted_opens(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi)

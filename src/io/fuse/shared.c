@@ -101,15 +101,12 @@ static int reply_opened(fuse_req_t req, const struct fuse_file_info *fi)
 
 /* In a mount that is not shared, opening tells us nothing: the kernel then does without, and keeps
  * what it holds. (libfuse itself would answer that it is done, which makes the kernel drop it.) */
-void shared_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+void shared_open_permitted(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
     struct mount *mount = fuse_req_userdata(req);
-    if (making_refuses_open(mount, fi)) {
-        fuse_reply_err(req, EPERM);
-    } else if (session_opens(req, ino, fi) || judged_opens(req, ino, fi) ||
-               caches_open(req, ino, fi)) {
+    if (caches_open(req, ino, fi))
         return;
-    } else if (mount->options.shared) {
+    if (mount->options.shared) {
         shared_opened(mount, fi);
         caches_opened(mount, ino, fi);
         if (making_is_finished(mount, ino))
@@ -130,6 +127,26 @@ void shared_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
     } else {
         fuse_reply_err(req, ENOSYS);
     }
+}
+
+void shared_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+{
+    if (making_refuses_open(fuse_req_userdata(req), fi))
+        fuse_reply_err(req, EPERM);
+    else if (!session_opens(req, ino, fi) && !judged_opens(req, ino, fi))
+        shared_open_permitted(req, ino, fi);
+}
+
+/* The opener takes the request from mount->current. */
+void shared_open_later(struct call *call, shared_opener *open)
+{
+    struct mount *mount = call->mount;
+    struct buffer *current = mount->current;
+    struct fuse_file_info fi = {.flags = call->opens};
+    mount->current = call->buffer;
+    open(call->req, call->opened_node, &fi);
+    mount->current = current;
+    call_end(call);
 }
 
 static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)

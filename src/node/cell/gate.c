@@ -7,38 +7,18 @@
 #include <string.h>
 
 #include "core/fs/snapshots.h"
+#include "core/wire/binding.h"
 #include "core/wire/scopes.h"
 
 #define OWN_NAMES "system.pactfs." /* of attributes that PactFS makes up: core/fs/quota.h */
 
-static bool lists(const struct gate_user *user, uint32_t gid)
+struct fs_cred gate_user_cred(uint32_t uid, const struct gate_user *user)
 {
-    for (uint32_t i = 0; i < user->group_count; i++)
-        if (user->groups[i] == gid)
-            return true;
-    return false;
-}
-
-/* A3. It may choose the group of new files, as newgrp does. It can leave out no group, because a
- * mode or an ACL may give a group less than others. */
-static void as_the_user(const struct gate_peer *peer, struct fs_cred *cred)
-{
-    const struct gate_user *user = peer->user;
-    const uint32_t primary = user ? user->gid : (uint32_t)peer->uid;
-    const bool chooses =
-        user && cred->uid == peer->uid && lists(user, cred->gid) && lists(user, primary);
-    *cred = (struct fs_cred){.uid = (uint32_t)peer->uid,
-                             .gid = chooses ? cred->gid : primary,
-                             .groups = user ? user->groups : NULL,
-                             .group_count = user ? user->group_count : 0};
-}
-
-/* A3: nothing that only a trusted kernel may say about times and set-id bits. */
-static bool own_powers(const struct fs_op *op)
-{
-    if (op->code == FS_SETATTR && (op->set & (FS_SET_CTIME | FS_SET_BTIME)))
-        return false;
-    return !(op->code == FS_WRITE && (op->flags & (FS_WRITE_CACHED | FS_WRITE_CHANGES)));
+    return (struct fs_cred){.uid = uid,
+                            .gid = user ? user->gid : uid,
+                            .groups = user ? user->groups : NULL,
+                            .group_count = user ? user->group_count : 0,
+                            .bound = true};
 }
 
 static enum message_sender sender_of(const struct gate_peer *peer)
@@ -51,33 +31,28 @@ static enum message_sender sender_of(const struct gate_peer *peer)
     return trusted ? SENDER_MACHINE : SENDER_GUEST;
 }
 
-static enum gate_verdict gate_request_op(const struct gate_peer *peer, struct fs_op *op)
+/* A3 */
+static enum gate_verdict gate_bound(const struct gate_peer *peer, struct message *message)
 {
-    if (op->code == FS_FORMAT || (op->code == FS_RECLAIM && !op->txn))
-        return GATE_KIND;
-    if (sender_of(peer) < SENDER_MACHINE)
-        op->life = 0;
     if ((peer->role != GATE_CLIENT && peer->role != GATE_RESTRICTED) || peer->uid < 0)
-        return GATE_PASS; /* a number for a new inode is the session's own: serve.c sees to it */
-    if (op->new_ino != 0)
-        return GATE_KIND;
-    if (op->code == FS_BEGIN || op->code == FS_ROLLBACK || fs_settles(op->code))
-        return GATE_PASS; /* nobody's: what was done in between was looked at */
-    if (!own_powers(op))
-        return GATE_USER;
-    as_the_user(peer, &op->cred);
-    op->cred.bound = true;
-    op->now = 0;
-    return GATE_PASS;
+        return GATE_PASS;
+    const struct fs_cred user = gate_user_cred((uint32_t)peer->uid, peer->user);
+    const enum err err = binding_admit(&user, peer->may_cache, message);
+    return err == OK ? GATE_PASS : err == ERR_PERM ? GATE_USER : GATE_KIND;
 }
 
 static enum gate_verdict gate_operation(const struct gate_peer *peer, struct message *message)
 {
-    if (message->kind == MESSAGE_WATCH) /* another code might keep the credentials that it claims */
-        return message->watch.op.code == FS_READDIR ? gate_request_op(peer, &message->watch.op)
-                                                    : GATE_KIND;
-    return message->kind == MESSAGE_REQUEST ? gate_request_op(peer, &message->request.op)
-                                            : GATE_PASS;
+    struct fs_op *op = message->kind == MESSAGE_WATCH     ? &message->watch.op
+                       : message->kind == MESSAGE_REQUEST ? &message->request.op
+                                                          : NULL;
+    if (message->kind == MESSAGE_WATCH && op->code != FS_READDIR)
+        return GATE_KIND; /* another code might keep the credentials that it claims */
+    if (op && (op->code == FS_FORMAT || (op->code == FS_RECLAIM && !op->txn)))
+        return GATE_KIND;
+    if (op && sender_of(peer) < SENDER_MACHINE)
+        op->life = 0;
+    return gate_bound(peer, message);
 }
 
 /* What a program reads of a file that it has found; whatever else only looks is not for guests:
@@ -110,7 +85,6 @@ static bool guest_reads(const struct fs_op *op)
 /* A7. What it could ask for beside (a lease, a place in a transaction) is taken out, or refused. */
 static enum gate_verdict gate_guest(struct message *message)
 {
-    static const struct gate_peer nobody = {.role = GATE_GUEST, .uid = GATE_NOBODY};
     struct fs_op *op = &message->request.op;
     message->guest = true;
     switch (message->kind) {
@@ -133,8 +107,7 @@ static enum gate_verdict gate_guest(struct message *message)
     }
     if (!guest_reads(op))
         return GATE_USER;
-    as_the_user(&nobody, &op->cred);
-    op->cred.walks = true;
+    op->cred = (struct fs_cred){.uid = GATE_NOBODY, .gid = GATE_NOBODY, .walks = true};
     op->handle = (struct fs_handle){0}; /* a file that was open to everybody may be closed now */
     op->now = 0;
     return GATE_PASS;
@@ -183,6 +156,7 @@ enum gate_verdict gate_message(const struct gate_peer *peer, struct message *mes
         return GATE_PASS;
     message->visit.asker = 0; /* A6 */
     message->scopes = (struct bytes){NULL, 0};
+    message->user = (struct fs_cred){0};
     if (peer->role == GATE_RESTRICTED)
         return gate_restricted(peer, message);
     if (peer->role == GATE_GUEST)

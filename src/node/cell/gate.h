@@ -15,9 +15,11 @@
  *       too; whether there is one to be had is the contract's to say.
  *   A3  What a client that is bound to a user asks for is done as that user, whatever the client
  *       says, with all groups that the cell has for the user, and with permissions checked here:
- *       its kernel is not trusted to have done so, nor with times and set-id bits. That
- *       includes the directories above an inode (core/replica/clients/paths.c).
- *   A4  Nobody but a node chooses inode numbers, makes a root directory or reclaims an inode.
+ *       its kernel is not trusted to have done so, nor with times and set-id bits
+ *       (core/wire/binding.h). That includes the directories above an inode
+ *       (core/replica/clients/paths.c). Only a node says to whom a client is bound.
+ *   A4  Nobody but a node makes a root directory or reclaims an inode. A client chooses inode
+ *       numbers only among those that were lent to its session, which the replica checks.
  *   A5  What changes the cell is called by administrators and nodes only.
  *   A6  Nobody but a node says of a message that it is another's.
  *   A7  A guest, whom nobody knows, only reads, and as nobody: what everybody may read, and finds
@@ -60,7 +62,11 @@ struct gate_peer {
     int64_t uid;                  /* clients: the user that it is bound to, or -1: any */
     const struct gate_user *user; /* of that uid; NULL: not known, then its group is its uid */
     struct bytes scopes;          /* RESTRICTED: its grants on the message's volume */
+    bool may_cache;               /* if it is bound: every node accepts what it writes back */
 };
+
+/* As core/wire/binding.h has a user. It points into `user`, which may be NULL as above. */
+struct fs_cred gate_user_cred(uint32_t uid, const struct gate_user *user);
 
 enum gate_verdict {
     GATE_PASS,

@@ -58,6 +58,8 @@ static struct gate_peer peer_of(const struct cell *cell, uint32_t from,
         peer = (struct gate_peer){.role = identity->machine ? GATE_RESTRICTED : GATE_CLIENT,
                                   .uid = identity->uid,
                                   .user = user_of(cell, identity->uid)};
+    peer.may_cache =
+        peer.uid >= 0 && wire_has(versions_common(&cell->versions), WIRE_FEATURE_BOUND_LEASES);
     return peer;
 }
 

@@ -199,7 +199,7 @@ static const struct row rows[] = {
      GATE_ADMINISTRATOR, COMMAND, request_user_set},
     {{"user-delete", REQUEST_DRY_RUN, {NEEDS(NUMBER, "uid")}},
      GATE_ADMINISTRATOR, COMMAND, request_user_delete},
-    {{"access-await", REQUEST_REPEATABLE, {NEEDS(NUMBER, "revision")}},
+    {{"access-await", REQUEST_REPEATABLE, {NEEDS(NUMBER, "revision"), MAY(FLAG, "leases")}},
      GATE_NODE, AT_ONCE, request_access_await},
 
     /* Reports: see report.c and overview/. "where" is a label selector; "after" asks for a page. */

@@ -190,6 +190,9 @@ static void begin(struct connection *connection)
     options->near = connection->file->node;
     /* Chunk servers refuse them. */
     options->direct &= !connection->guest && !connection->judged && !connection->restricted;
+    /* Only the primary checks a bound user's reads and locks. */
+    options->backup_reads &= !connection->judged;
+    options->delegations &= !connection->judged;
     if (options->lazy)
         options->seen = seen_file_read(connection);
     memcpy(options->volume, connection->uuid, sizeof options->volume);

@@ -47,8 +47,8 @@ const char *sharing_closer(const struct mounting *mounting)
 void sharing_follow(struct mounting *mounting)
 {
     const bool caches = mounting->connection.contract.page_cache;
-    /* A transaction's mount, and one of an earlier state, have no leases. */
-    if (!mounting->transacting && !mounting->as_of)
+    /* A transaction's mount, one of an earlier state, and a guest's have no leases. */
+    if (!mounting->transacting && !mounting->as_of && !mounting->connection.guest)
         mount_cache_pages(mounting->mount, caches);
     mounting->snapshots.keep_ns = caches ? SNAPSHOT_KEEP_NS : 0;
     if (mounting->connection.stack.editions)

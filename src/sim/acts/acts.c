@@ -300,7 +300,7 @@ bool acts_make_files(struct acts *acts, enum err (*carry_out)(void *ctx, struct 
         request.durable = i + 1 == s->keys;
         request.op = (struct fs_op){
             .code = set ? FS_MKDIR : FS_MKNOD,
-            .cred.checked = true,
+            .cred = {.uid = acts->owner, .checked = true},
             .ino = acts->root,
             .new_ino = acts->new_ino(acts->ctx),
             .name = bytes_from(name),

@@ -35,6 +35,7 @@ struct payload;
 struct acts {
     struct run *run;
     uint64_t root;           /* the directory in which the workload runs */
+    uint32_t owner;          /* of the files that it starts with */
     uint64_t pad;            /* bytes that values are made longer by, at most */
     struct acts_file *files; /* one a key */
     uint64_t (*new_ino)(void *ctx);

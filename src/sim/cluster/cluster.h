@@ -132,7 +132,7 @@ struct cluster {
     struct contract contract;
     struct volume_options options; /* as production derives them from it */
     struct sim_registry *registry;
-    uint32_t node_count, agent_count, restricted;
+    uint32_t node_count, agent_count, restricted, bound;
     struct cluster_node nodes[SCENARIO_NODES_MAX];
     struct cluster_agent agents[SCENARIO_CLIENTS_MAX];
     struct cluster_client clients[SCENARIO_CLIENTS_MAX];
@@ -170,6 +170,7 @@ struct cluster {
     struct cluster_connections *connections; /* likewise */
     struct observer *observer;               /* see sim/observer/observer.h, likewise */
     struct barrier_probe *barrier;           /* likewise */
+    struct workstations *workstations;       /* likewise */
 };
 
 static inline struct cluster *cluster_of(struct system *system)

@@ -9,6 +9,7 @@
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_lock_files.h"
 #include "sim/observer/observer.h"
+#include "sim/workstations/workstations.h"
 
 #define BEGIN_NS UINT64_C(86400000000000) /* a mount that restarts waits out any outage */
 
@@ -238,6 +239,8 @@ static struct remote_options options_of(struct cluster_agent *agent)
         options.near = cluster->assigned[run_below(run, cluster->node_count)];
     else if (scenario_option_number(run->scenario, "near", 0))
         options.near = cluster->assigned[agent->number % cluster->node_count];
+    if (workstation_is(cluster, agent->number))
+        workstation_limit(&options);
     options.env = agent->env;
     options.net = agent->net;
     options.nodes = cluster->assigned;

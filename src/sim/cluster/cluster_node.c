@@ -9,6 +9,7 @@
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/cluster_connections.h"
 #include "sim/observer/observer.h"
+#include "sim/workstations/workstations.h"
 
 #define TEND_MS 1500u
 
@@ -65,7 +66,8 @@ static void deliver(void *ctx, uint32_t from, struct bytes bytes)
         cluster_trace(node->cluster, node->number, from, &message);
         observer_node_hears(node->cluster->observer, node->number, from, &message);
         granted_attach(node->cluster, from, &message);
-        rm_deliver(node->base.manager, from, &message);
+        if (workstations_admit(node->cluster, from, &message))
+            rm_deliver(node->base.manager, from, &message);
     }
 }
 

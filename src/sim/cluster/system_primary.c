@@ -11,6 +11,7 @@
  *          failover-ms, grace-ms   of the contract
  *          agents          so many, which the clients share; 0: one each
  *          restricted      so many of them are granted only the directory of the workload
+ *          bound, rogue-ms, hold-ms   clients that are bound to a user: workstations.h
  *          no-journal      1: they have none, like libpactfs, so a silent one loses its session
  *          slots           requests that an agent has under way at once; 0: as many as by default
  *          patience-ms     after which an agent gives a request up; 0: as the contract has it
@@ -106,6 +107,7 @@
 #include "sim/cluster/cluster_watchers.h"
 #include "sim/observer/observer.h"
 #include "sim/scenario/contract.h"
+#include "sim/workstations/workstations.h"
 
 #define MS             UINT64_C(1000000)
 #define SEGMENT_MIN    262144u /* a whole block and more */
@@ -216,6 +218,9 @@ static const char *const option_keys[] = {
     "bulk-blocks",
     "bulk-reads",
     "vm-pause",
+    "bound",
+    "rogue-ms",
+    "hold-ms",
 };
 #define OPTION_KEYS (sizeof option_keys / sizeof *option_keys)
 
@@ -303,6 +308,7 @@ static const char *refuses(const struct scenario *s)
     const char *why = absence_refuses(s);
     why = why ? why : accidents_refuse(s);
     why = why ? why : rescues_refuse(s);
+    why = why ? why : workstations_refuse(s);
     return why ? why : cluster_chunks_refuses(s);
 }
 
@@ -497,6 +503,8 @@ static bool begin(struct cluster *cluster)
     if (good)
         cluster->barrier = barrier_probe_new(cluster);
     if (good)
+        cluster->workstations = workstations_new(cluster);
+    if (good)
         cluster->observer = observer_new(cluster);
     return good;
 }
@@ -526,6 +534,7 @@ static void cluster_free(struct system *system)
     savers_free(cluster->savers);
     observers_stop(cluster->observers);
     barrier_probe_stop(cluster->barrier);
+    workstations_stop(cluster->workstations);
     cluster_chunks_end(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++)
         node_free(&cluster->nodes[i]);
@@ -537,6 +546,7 @@ static void cluster_free(struct system *system)
     lock_files_free(cluster->lock_files);
     observers_free(cluster->observers);
     barrier_probe_free(cluster->barrier);
+    workstations_free(cluster->workstations);
     homes_end(&cluster->homes);
     text_free(&cluster->mounts.scopes);
     hash_free(&cluster->mounts.receipts);
@@ -562,6 +572,8 @@ struct cluster *cluster_new(struct run *run, const struct cluster_place *place)
     uint64_t agents = option(s, "agents", 0);
     cluster->agent_count = agents && agents < s->clients ? (uint32_t)agents : s->clients;
     cluster->restricted = (uint32_t)option(s, "restricted", 0);
+    cluster->bound = (uint32_t)option(s, "bound", 0);
+    cluster->acts.owner = cluster->bound ? WORKSTATION_USER : 0;
     cluster->inos = FS_ROOT_INO;
     cluster->inside = option(s, "registry-inside", 0) > 0;
     cluster->messages = option(s, "messages", 0);
@@ -782,6 +794,8 @@ static bool at_rest(struct system *system)
         why = observers_unrest(cluster->observers);
     if (!why)
         why = barrier_probe_unrest(cluster->barrier);
+    if (!why)
+        why = workstations_unrest(cluster->workstations);
     if (why && why != cluster->unrest)
         run_say(system->run, "run", "not at rest: %s", why);
     cluster->unrest = why;

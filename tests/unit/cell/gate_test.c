@@ -132,6 +132,29 @@ static void not_beyond(void **state)
     assert_int_equal(message.visit.asker, 0);
 }
 
+/* A3, A4 */
+static void written_back(void **state)
+{
+    (void)state;
+    struct gate_peer caching = bound;
+    struct message change = request(FS_MKNOD), message;
+    caching.may_cache = true;
+    change.request.behind.sequence = change.request.op.new_ino = 9;
+    change.user = (struct fs_cred){.uid = 0, .bound = true};
+    message = change;
+    assert_int_equal(gate_message(&caching, &message), GATE_PASS);
+    assert_int_equal(message.user.uid, 1000);
+    assert_int_equal(message.request.op.now, 5); /* for the replica to check */
+    message = change;
+    assert_int_equal(gate_message(&machine, &message), GATE_PASS);
+    assert_false(message.user.bound);
+    message = change;
+    assert_int_equal(gate_message(&bound, &message), GATE_KIND); /* during an upgrade */
+    message = change;
+    message.request.op.code = FS_COMMIT;
+    assert_int_equal(gate_message(&caching, &message), GATE_KIND);
+}
+
 static void unknown_user(void **state)
 {
     (void)state;
@@ -320,6 +343,7 @@ int main(void)
         cmocka_unit_test(kinds),
         cmocka_unit_test(own_user),
         cmocka_unit_test(not_beyond),
+        cmocka_unit_test(written_back),
         cmocka_unit_test(unknown_user),
         cmocka_unit_test(never_by_guests),
         cmocka_unit_test(calls),

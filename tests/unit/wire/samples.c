@@ -103,6 +103,9 @@ static const struct wire_head whole = {
     .pulls_far = true,
     .kept_from = UINT64_MAX - 3,
     .sent_ms = 86400000,
+    .user = {.uid = 1000, .gid = 100, .groups = groups, .group_count = 2, .bound = true},
+    .user_digest = UINT64_MAX - 4,
+    .wall_ns = UINT64_C(1700000000123456789),
     .pages = 0x80000001,
     .has_versions = true,
     .omitted = {{(const uint8_t *)"map", 3}, 4096, UINT64_MAX - 1},
@@ -395,6 +398,8 @@ static bool same_head(const struct wire_head *a, const struct wire_head *b)
            a->pause_ns == b->pause_ns && a->pull == b->pull && a->sample == b->sample &&
            a->offers == b->offers && a->pulls_far == b->pulls_far && a->pages == b->pages &&
            a->kept_from == b->kept_from && a->sent_ms == b->sent_ms &&
+           same_cred(&a->user, &b->user) && a->user.bound == b->user.bound &&
+           a->user_digest == b->user_digest && a->wall_ns == b->wall_ns &&
            a->has_versions == b->has_versions && same_bytes(a->omitted.map, b->omitted.map) &&
            a->omitted.bytes == b->omitted.bytes && a->omitted.hash == b->omitted.hash &&
            same_stamp(a->last, b->last) && object_key_equal(&a->from, &b->from) &&

@@ -150,7 +150,8 @@ bool leases_answer(struct remote *remote, struct request *request)
         return false;
     uint64_t now = remote_now(remote);
     if (!is_promised(leases, now) ||
-        (remote->limits.asks_to_write && op.code == FS_OPEN && (op.mask & 2)))
+        (remote->limits.asks_to_write && op.code == FS_OPEN && (op.mask & 2)) ||
+        !own_user_bind(remote, &op))
         return false;
     if (change && op.now == 0)
         op.now = write_back_time(remote);

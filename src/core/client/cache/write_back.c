@@ -42,7 +42,6 @@
 #include "core/client/routing/locate.h"
 #include "core/fs/precondition.h"
 #include "core/fs/quota.h"
-#include "core/fs/snapshots.h"
 
 #define TOUCHED    UNSENT_TOUCHED
 #define JOINED_MAX (128u << 10) /* D7, where others see changes only at the next lock */
@@ -70,27 +69,8 @@ struct owed {
 
 static bool may_be_answered(const struct write_back *back, const struct fs_op *op)
 {
-    if (op->txn || op->ino == FS_SNAPSHOTS_INO)
-        return false;
-    if (op->code == FS_WRITE && ((op->flags & FS_WRITE_CHANGES) ||
-                                 (back->heir.ready && (op->flags & FS_WRITE_APPEND)))) /* D8 */
-        return false;
-    switch (op->code) {
-    case FS_MKNOD:
-    case FS_MKDIR:
-    case FS_SYMLINK:
-    case FS_LINK:
-    case FS_UNLINK:
-    case FS_RMDIR:
-    case FS_RENAME:
-    case FS_WRITE:
-    case FS_SETATTR:
-    case FS_SETXATTR:
-    case FS_REMOVEXATTR:
-        return true;
-    default:
-        return false;
-    }
+    const bool appends = op->code == FS_WRITE && (op->flags & FS_WRITE_APPEND);
+    return fs_may_be_written_back(op) && !(appends && back->heir.ready); /* D8 */
 }
 
 static size_t size_of(const struct fs_op *op)
@@ -399,7 +379,7 @@ static void take_effect(struct remote *remote, struct request *request, struct c
 /* Never twice the same: VS4 of core/fs/version.h. */
 int64_t write_back_time(struct remote *remote)
 {
-    int64_t now = (int64_t)remote->env->ops->wall_ns(remote->env);
+    int64_t now = own_user_time(remote);
     if (now > remote->write_back.time)
         remote->write_back.time = now;
     else if (remote->write_back.time < INT64_MAX && !MUTANT(version_is_time))
@@ -422,13 +402,15 @@ bool write_back_answer(struct remote *remote, struct request *request)
     if (op.now == 0)
         op.now = write_back_time(remote);
     op.new_ino = check.made = fs_takes_number(&op) ? numbers->next : 0;
-    struct cached_call call = {leases, fs_apply, &op, &request->result, remote};
-    enum err err = leases_run(&call, &request->ws);
+    struct fs_op as_user = op; /* the node binds what is sent, so that needs no groups */
+    struct cached_call call = {leases, fs_apply, &as_user, &request->result, remote};
+    enum err err = own_user_bind(remote, &as_user) ? leases_run(&call, &request->ws) : ERR_NEED;
     if (err == OK)
         ws_each_object(&request->ws, true, check_written, &check);
     if (err == OK && check.good && (remote->space.near_quota || may_move_pages(&op)))
         ws_each_object(&request->ws, true, check_limits, &check);
-    if (leases_cannot_tell(remote, err) || !check.good || request->result.again) {
+    if (leases_cannot_tell(remote, err) || own_user_is_refused(remote, err) || !check.good ||
+        request->result.again) {
         ws_reset(&request->ws);
         return false;
     }

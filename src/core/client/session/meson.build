@@ -5,6 +5,7 @@ core_sources += files(
   'drain.c',
   'leaving.c',
   'locks.c',
+  'own_user.c',
   'position.c',
   'probe.c',
   'programs.c',

@@ -309,6 +309,7 @@ void remote_abandon(struct remote *remote)
         arena_free(&remote->slots[i].arena);
     arena_free(&remote->scratch);
     leases_free(remote);
+    own_user_free(remote);
     memo_free(&remote->memo);
     acquired_free(&remote->acquired);
     free(remote->sight);

@@ -142,6 +142,7 @@ void session_opened(struct remote *remote, uint32_t from, const struct message *
     if (!position_takes_terms(remote, message))
         return;
     take_space(remote, &message->terms);
+    own_user_told(remote, message);
     direct_offered(remote, message);
     logged_pages_offered(remote, message);
     remote->renewed_ns = now;
@@ -178,6 +179,7 @@ void session_renewed(struct remote *remote, uint32_t from, const struct message 
     agent_locks_renewed(remote, message);
     write_back_take_numbers(remote, &message->terms.numbers);
     rest_renewed(remote, &message->terms);
+    own_user_told(remote, message);
     if (message->err == OK && message->terms.sent_ns <= now &&
         grantor_speaks(remote, from, message))
         leases_promised(remote, &message->terms.lease, message->terms.sent_ns);

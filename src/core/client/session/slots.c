@@ -64,6 +64,7 @@ static void encode(struct remote *remote, struct slot *slot, uint32_t to)
     message.request.seen = slot->identity.seen;
     message.request.position = position_to_tell(remote);
     message.request.caches = remote->options.caches;
+    message.request.user_digest = remote->user.digest;
     message.request.epoch = slot_is_leased(slot) ? remote->leases.epoch : 0;
     message.request.durable = slot->asked.durable;
     if (remote->route.ops == &route_primary)

@@ -12,7 +12,8 @@
  *        began, or has answered a recall that was sent after that.
  *   BX2  It fails if a session that may have unsent changes stays silent, or is suspended or ended
  *        meanwhile. One whose grace period was over before is no obstacle: no reader waits for it.
- *   BX3  A client with a hoard may disconnect at any time, so it fails no barrier.
+ *   BX3  A client with a hoard may disconnect at any time, so it fails no barrier. Nor does a bound
+ *        one, which could otherwise prevent every snapshot. It is awaited for the hold (bound.h).
  *   BX4  A replica that is not open grants no lease, and makes only those changes that were
  *        answered under exclusive leases which are still out.
  */
@@ -48,7 +49,8 @@ static bool may_have_unsent(const struct session *session)
 /* BX2, BX3 */
 void barriers_lose(struct clients *c, const struct session *session)
 {
-    if (session->write_back.hoards || session->absence.evicted || !may_have_unsent(session))
+    if (session->write_back.hoards || session->bound.is_bound || session->absence.evicted ||
+        !may_have_unsent(session))
         return;
     c->barriers.lost_at = c->leases.recalls;
     blame(c, session);
@@ -61,11 +63,12 @@ static enum flush flush(struct clients *c, struct session *session,
     if (!may_have_unsent(session))
         w->flushed = c->leases.recalls;
     if (w->flushed >= barrier->recall || grace_has_run_out(c, session) ||
-        MUTANT(barrier_skips_clients))
+        bound_has_held(c, session, barrier->began_ns) || MUTANT(barrier_skips_clients))
         return FLUSH_DONE;
+    enum flush state = w->presence == AWAY ? FLUSH_UNDER_WAY : FLUSH_SILENT;
     if (w->presence == PRESENT)
-        return client_leases_flush(c, session);
-    return w->presence == AWAY ? FLUSH_UNDER_WAY : FLUSH_SILENT;
+        state = client_leases_flush(c, session);
+    return state == FLUSH_SILENT && session->bound.is_bound ? FLUSH_UNDER_WAY : state; /* BX3 */
 }
 
 enum err barrier_flush_clients(struct clients *c, struct replica_barrier *barrier, uint64_t asker)

@@ -20,8 +20,8 @@ static bool may_be_in_batch(const struct call *call)
 {
     const struct fs_op *op = &call->request.op;
     return call_is_written_back(call) && call->kind == CALL_LEADER && call->caches &&
-           !call->dropped && !call->request.direct && !call_is_confined(call) && !op->cred.bound &&
-           !op->cred.walks && op->now && fs_batch_of(op, NULL) != FS_BATCH_NEVER;
+           !call->dropped && !call->request.direct && !call_is_confined(call) && !op->cred.walks &&
+           op->now && fs_batch_of(op, NULL) != FS_BATCH_NEVER;
 }
 
 static bool may_lead_batch(const struct call *call)
@@ -75,11 +75,11 @@ static void find_parked(const struct call *head, struct call *out[FS_BATCH_MOST]
 }
 
 /* Only numbers that were not in the volume have been admitted, so none may come twice. */
-static bool may_follow(const struct call *head, const struct call *call)
+static bool may_follow(const struct call *head, struct call *call)
 {
     const uint64_t made = call->request.op.new_ino;
     return may_be_in_batch(call) && write_back_refuses(call) == OK &&
-           !(made && batch_makes(head, made));
+           !(made && batch_makes(head, made)) && bound_may_follow(head, call);
 }
 
 void batch_gather(struct call *head)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "core/replica/clients/private.h"
+#include "core/wire/binding.h"
 
 static struct call *take(struct clients *c, enum call_kind kind,
                          void (*finished)(struct call *call))
@@ -62,6 +63,8 @@ struct call *call_of(struct clients *c, enum call_kind kind, uint32_t from, cons
     call->position.timeline = m->request.position.timeline;
     call->position.offset = m->request.position.offset;
     call_confine(call, m->scopes);
+    if (m->user.bound)
+        call->bound.digest = binding_digest(&m->user);
     /* May it know of all inodes? */
     if (!m->request.op.cred.bound && !m->request.op.cred.walks && !call_is_confined(call))
         call->extension.cached = m->request.written.since;
@@ -250,6 +253,7 @@ static void call_unlink(struct call *call)
 {
     struct clients *c = call->clients;
     client_leases_unwant(call);
+    passes_leave(call);
     schedule_leave(call);
     slot_leave(call);
     if (call->prev)

@@ -21,6 +21,7 @@
 
 #include "core/chunk/direct.h"
 #include "core/replica/clients/barrier.h"
+#include "core/replica/clients/bound.h"
 #include "core/replica/clients/client_leases.h"
 #include "core/replica/clients/confined_leases.h"
 #include "core/replica/clients/programs.h"
@@ -113,6 +114,8 @@ struct call {
     struct bytes scopes;          /* confinement.h: its own copy; empty: it is not confined */
     enum coverage coverage;
     struct path_search search;
+    struct bound_call bound;
+    uint64_t closing_until_ns;  /* passes.h, PP2; 0: it has not waited for that */
     struct chunk_direct direct; /* direct.c */
 
     /* --- the answer --- */

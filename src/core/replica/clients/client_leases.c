@@ -42,7 +42,7 @@
  */
 #include <string.h>
 
-#include "core/base/mutants_strong.h"
+#include "core/base/mutants_bound.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/clients/private.h"
 #include "core/replica/lax_reads.h"
@@ -159,7 +159,23 @@ void client_leases_returned(struct clients *c, uint32_t from, const struct messa
             grant_drop(&c->leases.grants, grant);
     }
     session->passed_over &= session->recalled_grants.oldest != NULL;
+    bound_go_on(c, session);
     calls_go_on(c);
+}
+
+void client_leases_recall_more(struct clients *c, struct session *session)
+{
+    const bool exclusive_first =
+        session->exclusive_count && session->held_grants.count > RECALL_MAX;
+    struct grant *grant = session->held_grants.oldest, *newer;
+    for (uint32_t asked = 0; grant && asked < RECALL_MAX; grant = newer) {
+        newer = grant->newer;
+        if (exclusive_first && !grant->exclusive)
+            continue;
+        ask_back(c, grant);
+        asked++;
+    }
+    client_leases_asked(c);
 }
 
 /* --- changes wait for others' promises --- */
@@ -204,6 +220,9 @@ static bool is_returning(const struct clients *c, const struct grant *grant)
     uint64_t now = now_ns(c), asked = now - grant->since;
     if (now < session->promised_until || planned_move_protects(c, session))
         return true;
+    if (session->bound.is_bound && !grant->exclusive && asked >= c->timing.failover &&
+        grace_period_of(c, session) && !MUTANT(bound_holds_for_ever)) /* BO4 of bound.h */
+        return false;
     bool alive = now - session->heard < c->timing.suspect + grace(c) ||
                  asked < c->timing.heartbeat + grace(c);
     return session->write_back.ahead && grant->number && alive &&
@@ -259,6 +278,8 @@ static bool write_of(void *ctx, const struct ws_found *object)
             ask_back(c, grant);
         bool lasts = may_answer_from(c, grant);
         waits |= !w->asks || lasts;
+        if (w->asks && lasts)
+            bound_hinders(grant->session, w->call);
         grant->session->passed_over |= w->asks && !lasts;
         if (w->asks && !lasts && ends_session(c, grant))
             w->lost = grant->session;
@@ -436,6 +457,10 @@ static bool is_of_open_file(const struct call *call)
 static void gather_from(struct clients *c, struct writing *w, struct session *session)
 {
     struct grant *grant = session->held_grants.oldest, *newer;
+    if (session->exclusive_count && w->call)
+        bound_hinders(session, w->call);
+    else if (session->exclusive_count && session->bound.is_bound)
+        bound_withdraw(c, session); /* BO5, for one who has no time to count from */
     for (uint32_t asked = 0; grant && asked < RECALL_MAX; grant = newer) {
         newer = grant->newer;
         if (!grant->exclusive)
@@ -524,6 +549,7 @@ bool client_leases_delay(struct call *call)
         return true;
     }
     look_at_others(&w, true);
+    w.waits |= w.asks && passes_delay(call, work_of(call));
     if (w.waits) {
         MARK(change_parked);
         return !MUTANT(recall_not_waited_for);
@@ -540,7 +566,8 @@ bool client_leases_block(const struct call *call)
     INVARIANT(call->phase == CALL_BLOCKED);
     if (does_without_attributes(call) || may_do_with_entry(call))
         return false;
-    if ((is_inherited(call) && call->change) || write_back_misses(call, call->missing_ino))
+    if ((is_inherited(call) && call->change) || write_back_misses(call, call->missing_ino) ||
+        passes_block(call))
         return true;
     for (uint32_t i = 0; i < call->want_count; i++)
         for (const struct grant *g = call->wants[i]->first; g; g = g->next)
@@ -588,7 +615,7 @@ void client_leases_answer(struct clients *c, struct session *session, struct byt
 {
     if (lease->epoch != session->epoch) /* HE1 */
         lease->known = false;
-    if (confined_leases_allow(c, session, scopes)) {
+    if (confined_leases_allow(c, session, scopes) && !session->bound.is_withdrawing) { /* BO1 */
         client_leases_promise(c, session, lease);
         return;
     }
@@ -728,7 +755,8 @@ void client_leases_tick(struct clients *c)
         c->leases.grants.count >= c->leases.most)
         RB_FOREACH(session, sessions, lessees_of(c))
         {
-            if (is_left_behind(c, session) || (session->outdated && may_forget(c, session)))
+            const bool is_void = session->outdated || session->bound.is_withdrawing;
+            if (is_left_behind(c, session) || (is_void && may_forget(c, session)))
                 forget(c, session);
             c->confined_leases.any_outdated |= session->outdated; /* confined_leases.h, CS3 */
             if (session->recalled_grants.oldest && now >= session->remind_at) {

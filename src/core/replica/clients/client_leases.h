@@ -25,6 +25,7 @@ struct clients;
 struct call;
 struct message;
 struct message_lease;
+struct request;
 struct session;
 
 struct client_leases {
@@ -84,6 +85,10 @@ enum flush client_leases_flush(struct clients *c, struct session *session);
 /* Everybody is asked for its lease on the inode; client_leases_asked follows. True while one may
  * still answer from it. */
 bool client_leases_recall(struct clients *c, uint64_t ino);
+/* Recalls as many of the session's leases as one message names; exclusive ones come first. */
+void client_leases_recall_more(struct clients *c, struct session *session);
+/* lease_supply.c: has the read used only what its caller could ask for? */
+bool lease_is_plain_read(const struct request *request);
 /* lease_supply.c: when the answer is fixed (H6): what its sender may keep. */
 void client_leases_supply(struct call *call, struct session *session);
 /* lease_ahead.c: after the call's change: inodes that its session is likely to change next, of

@@ -121,6 +121,7 @@ void clients_begin_term(struct clients *c)
 {
     c->term_began = store_last_stamp(c->store);
     lessees_forget_all(c);
+    hash_free(&c->paths.coverings);
     c->server->load(c);
     client_leases_reign(c);
     locks_begin(c);
@@ -153,6 +154,7 @@ void clients_tick(struct clients *c)
     prepared_tick(c);
     deadlock_tick(c);
     lessees_tick(c);
+    bound_tick(c);
     client_leases_tick(c);
     c->server->tick(c);
     orphans_tick(c);

@@ -81,27 +81,6 @@ void confined_leases_note_change(struct call *call)
 
 /* --- CS1, CS2: objects --- */
 
-/* A list of attributes would bring values that the client may not ask for. */
-static bool is_plain_read(const struct request *request)
-{
-    const enum err err = request->err;
-    switch (request->op.code) {
-    case FS_LOOKUP:
-        return err == OK || err == ERR_NOENT;
-    case FS_GETXATTR:
-        return (err == OK || err == ERR_NODATA) && !confinement_is_own_attribute(request->op.name);
-    case FS_GETATTR:
-    case FS_ACCESS:
-    case FS_OPEN:
-    case FS_READLINK:
-    case FS_READ:
-    case FS_READDIR:
-        return err == OK;
-    default:
-        return false;
-    }
-}
-
 bool confined_leases_supply(struct call *call, struct session *session)
 {
     if (!call_is_confined(call))
@@ -109,7 +88,7 @@ bool confined_leases_supply(struct call *call, struct session *session)
     if (call->change) /* it has written this back, before it was confined */
         return call->sequence != 0;
     return !has_limits(call->scopes) ||
-           (call->coverage != COVERED_NOT && is_plain_read(&call->request) &&
+           (call->coverage != COVERED_NOT && lease_is_plain_read(&call->request) &&
             confined_leases_allow(call->clients, session, call->scopes));
 }
 

@@ -23,9 +23,13 @@
  *        rights, and claiming one gains nothing. The client has had its open checked.
  *        As in NFS, execution counts as reading, because the client's kernel must load the program.
  *        That holds only where the kernel is trusted to keep it from its users: not if bound.
+ *   CF9  The primary remembers how scopes cover the directories that calls have used, so that the
+ *        next climb ends there. It forgets all of them before a directory is moved, opened or
+ *        closed.
  */
 #include "core/replica/clients/confinement.h"
 
+#include "core/base/mutants_bound.h"
 #include "core/fs/acl.h"
 #include "core/fs/closed.h"
 #include "core/fs/dir.h"
@@ -35,7 +39,6 @@
 #include "core/rule/request.h"
 #include "core/wire/scopes.h"
 
-#define DEPTH_MAX   65536u /* ends the climb in a damaged tree */
 #define OWN_NAMES   "system.pactfs."
 #define STATE_NAME  "system.pactfs.state"
 #define ACL_NAME    "system.posix_acl_access"
@@ -294,49 +297,144 @@ static bool is_closed_to_all(const struct inode *dir)
     return dir->uid == 0 && !by_group && !(dir->mode & 0001);
 }
 
-/* `outside`: the call does not enter the first directory. */
-static enum err climb(struct call *call, struct stamp at, uint64_t ino, bool outside,
-                      struct scope_use *use)
+/* The rights that scopes give. Under root squash, the same bits are shifted. */
+enum { READS = 1, WRITES = 2, UNSQUASHED = READS | WRITES, SQUASH_SHIFT = 2 };
+
+/* CF9 */
+struct covering {
+    uint64_t dir;
+    uint64_t roots;  /* a checksum of the scopes for which it holds, and of where they lead */
+    uint64_t rights; /* to the directory's contents */
+};
+static const struct hash_shape by_dir = {sizeof(uint64_t), sizeof(struct covering)};
+
+void confinement_note_directory(struct clients *c, const struct inode *was, const struct inode *is)
 {
+    struct hash_table *known = &c->paths.coverings;
+    if (!was && hash_find(known, by_dir, &is->ino))
+        hash_remove(known, by_dir, &is->ino);
+    if (was && (was->parent != is->parent || is_closed_to_all(was) != is_closed_to_all(is)))
+        hash_free(known);
+}
+
+struct climb {
+    struct call *call;
+    struct stamp at;
     struct root roots[SCOPES_MAX];
-    const uint32_t count = find_roots(call, at, roots);
-    enum err verdict = ERR_ACCES;
-    bool closed = false;
-    for (uint32_t depth = 0; depth < DEPTH_MAX; depth++) {
+    uint32_t root_count;
+    struct hash_table *known; /* NULL: CF9 does not apply */
+    uint64_t checksum;        /* of the roots */
+};
+
+static uint32_t rights_of_root(const struct climb *climb, uint64_t ino)
+{
+    uint32_t rights = 0;
+    for (const struct root *root = climb->roots; root < climb->roots + climb->root_count; root++) {
+        const uint32_t given = root->scope.read_only ? READS : READS | WRITES;
+        if (root->ino == ino)
+            rights |= root->scope.root_squash ? given << SQUASH_SHIFT : given;
+    }
+    return rights;
+}
+
+/* A prepared transaction may change the directory without another notice. */
+static enum err step(struct climb *climb, uint64_t ino, struct inode *dir)
+{
+    const enum err err = paths_read_inode(climb->call, climb->at, ino, dir);
+    if (prepared_bars(climb->call->clients, ino, false))
+        climb->known = NULL;
+    return err == ERR_NOENT ? ERR_STALE : err;
+}
+
+/* Adds the rights to the contents of the directory. */
+static enum err add_rights_within(struct climb *climb, uint64_t ino, uint32_t *rights)
+{
+    uint32_t passing = UINT32_MAX;
+    for (uint32_t depth = 1; depth < PATHS_DEPTH_MAX; depth++) {
+        const struct covering *known = climb->known ? hash_find(climb->known, by_dir, &ino) : NULL;
         struct inode dir;
-        enum err err = paths_read_inode(call, at, ino, &dir);
-        if (err != OK)
-            return err == ERR_NOENT ? ERR_STALE : err;
-        closed |= (depth > 0 || !outside) && is_closed_to_all(&dir);
-        for (const struct root *root = roots; root < roots + count; root++) {
-            if (root->ino != ino || (closed && root->scope.root_squash))
-                continue;
-            if (use->writes && root->scope.read_only) {
-                verdict = verdict == OK ? OK : ERR_READ_ONLY;
-                continue;
-            }
-            verdict = OK;
-            use->squashed = root->scope.root_squash;
-            if (!use->squashed)
-                return OK;
+        if (known && (known->roots == climb->checksum || MUTANT(covering_outlives_rename))) {
+            *rights |= (uint32_t)known->rights & passing;
+            return OK;
         }
-        if (ino == FS_ROOT_INO)
-            return verdict;
+        const enum err err = step(climb, ino, &dir);
+        if (err != OK)
+            return err;
+        passing &= is_closed_to_all(&dir) ? UNSQUASHED : UINT32_MAX;
+        *rights |= rights_of_root(climb, ino) & passing;
+        if (ino == FS_ROOT_INO || (!climb->known && (*rights & WRITES)))
+            return OK;
         ino = dir.parent;
     }
     return ERR_STALE;
 }
 
+static void remember(const struct climb *climb, uint64_t dir, uint32_t rights)
+{
+    if (!climb->known)
+        return;
+    if (climb->known->count >= 2 * PATHS_DEPTH_MAX)
+        hash_free(climb->known);
+    *(struct covering *)hash_add(climb->known, by_dir, &dir, NULL) =
+        (struct covering){dir, climb->checksum, rights};
+}
+
+/* A rename can make a scope's path lead elsewhere without moving a directory. */
+static uint64_t checksum_of_roots(const struct climb *climb)
+{
+    uint64_t sum = 0;
+    for (const struct root *root = climb->roots; root < climb->roots + climb->root_count; root++) {
+        const uint64_t words[] = {root->ino, root->scope.read_only, root->scope.root_squash};
+        sum = checksum64(words, sizeof words, sum);
+    }
+    return sum;
+}
+
+static enum err verdict_of(uint32_t rights, struct scope_use *use)
+{
+    const uint32_t needed = use->writes ? WRITES : READS;
+    if (!(rights & (needed | needed << SQUASH_SHIFT)))
+        return rights ? ERR_READ_ONLY : ERR_ACCES;
+    use->squashed = !(rights & needed);
+    return OK;
+}
+
+/* `outside`: the call does not enter the directory. */
+static enum err cover(struct call *call, struct stamp at, uint64_t ino, bool outside,
+                      struct scope_use *use)
+{
+    struct clients *c = call->clients;
+    struct climb climb = {.call = call, .at = at};
+    struct inode dir;
+    climb.root_count = find_roots(call, at, climb.roots);
+    if (call->kind == CALL_LEADER && stamp_equal(at, STAMP_MAX) && passes_apply(c)) {
+        climb.known = &c->paths.coverings;
+        climb.checksum = checksum_of_roots(&climb);
+    }
+    uint32_t above = 0;
+    enum err err = step(&climb, ino, &dir);
+    if (err == OK && ino != FS_ROOT_INO)
+        err = add_rights_within(&climb, dir.parent, &above);
+    if (err != OK)
+        return err;
+    if (ino != FS_ROOT_INO)
+        remember(&climb, dir.parent, above);
+    const uint32_t rights = above | rights_of_root(&climb, ino);
+    const uint32_t within = is_closed_to_all(&dir) ? rights & UNSQUASHED : rights;
+    remember(&climb, ino, within);
+    return verdict_of(outside ? rights : within, use);
+}
+
 enum err confinement_covers_dir(struct call *call, struct stamp at, uint64_t dir,
                                 struct scope_use *use)
 {
-    return climb(call, at, dir, true, use);
+    return cover(call, at, dir, true, use);
 }
 
 enum err confinement_covers_contents(struct call *call, struct stamp at, uint64_t dir,
                                      struct scope_use *use)
 {
-    return climb(call, at, dir, false, use);
+    return cover(call, at, dir, false, use);
 }
 
 /* --- CF4: root squash --- */

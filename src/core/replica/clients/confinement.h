@@ -8,6 +8,8 @@
 
 #include "core/replica/clients/serve.h"
 
+struct inode;
+
 /* What a call needs of one inode, and on which terms it gets that. */
 struct scope_use {
     bool writes;   /* in */
@@ -38,6 +40,8 @@ enum err confinement_covers_dir(struct call *call, struct stamp at, uint64_t dir
                                 struct scope_use *use);
 enum err confinement_covers_contents(struct call *call, struct stamp at, uint64_t dir,
                                      struct scope_use *use);
+/* CF9: a directory is about to change, or to be created if `was` is NULL. */
+void confinement_note_directory(struct clients *c, const struct inode *was, const struct inode *is);
 /* Does a scope give every inode, on these terms at least? */
 bool confinement_covers_volume(const struct call *call, struct scope_use *use);
 /* The terms for an inode that the call's transaction has created. */

@@ -24,8 +24,8 @@ bool extras_allowed(const struct call *call)
 {
     const struct fs_op *op = &call->request.op;
     return call->kind == CALL_LEADER && call->clients->server == &server_stateful &&
-           !op->cred.walks && !op->cred.bound && !call_is_confined(call) &&
-           op->ino < FS_VERSIONS_INO && !contract_reads_any(&call->clients->contract);
+           !op->cred.walks && !call_is_confined(call) && op->ino < FS_VERSIONS_INO &&
+           !contract_reads_any(&call->clients->contract);
 }
 
 /* XL3 */
@@ -105,7 +105,8 @@ bool extras_read_names(struct call *call, struct tree_position from, uint32_t mo
     struct reading reading = {call, out, most};
     INVARIANT(most > 0);
     *out = (struct buckets){.range = {OBJECT_DIRENT, from.dir, from.hash, UINT64_MAX, 0}};
-    return store_scan(call->clients->store, OBJECT_DIRENT, from.dir, from.hash, UINT64_MAX,
+    return bound_leases_list(call, from.dir) &&
+           store_scan(call->clients->store, OBJECT_DIRENT, from.dir, from.hash, UINT64_MAX,
                       STAMP_MAX, read_bucket, &reading) == OK;
 }
 
@@ -163,6 +164,8 @@ struct grant *extras_add_inode(struct extras *extras, uint64_t ino, bool exclusi
     if ((grant && grant->number) || extras_conflict(extras, ino, exclusive) ||
         prepared_bars(c, ino, exclusive))
         return NULL; /* XL1 */
+    if (!bound_leases_cover(call, ino) || (exclusive && !bound_leases_exclude(call, ino)))
+        return NULL;
     if (!read_inode(call, ino, &version) || !has_room(extras, 1, version.value.len))
         return NULL;
     grant = grant ? grant : new_grant(call, extras->session, ino);

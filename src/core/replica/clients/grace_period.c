@@ -15,7 +15,7 @@
  *   GP4  When it ends, a session with exclusive leases is suspended, so no later primary waits.
  *   GP5  It ends early if an administrator evicts the client, or an OPEN names the session as its
  *        predecessor, as after a reboot. A client that responds has its whole period again, so a
- *        copy of its journal does it no harm.
+ *        copy of its journal does it no harm. BO4 of bound.h also ends it.
  */
 #include "core/contract/grace.h"
 #include "core/replica/clients/private.h"
@@ -31,7 +31,8 @@ static uint64_t time_left(const struct clients *c, const struct session *session
 {
     const uint64_t period = grace_period_of(c, session), end = period + c->timing.silence;
     const struct absence *absence = &session->absence;
-    return period && !absence->evicted && absence->ns < end ? end - absence->ns : 0;
+    const bool is_cut_short = absence->evicted || bound_is_overdue(c, session);
+    return period && !is_cut_short && absence->ns < end ? end - absence->ns : 0;
 }
 
 bool grace_protects(const struct clients *c, const struct session *session)

@@ -33,10 +33,13 @@ static bool is_its_own(const struct ahead *f, uint64_t ino)
     return !grant->next && grant->session == f->session && !grant->number && !inode->wanted;
 }
 
-static void take(struct ahead *f, uint64_t ino)
+static void take(struct ahead *f, uint64_t ino, struct tree_position name)
 {
     struct arena *arena = &f->call->request.ws.arena;
     struct ws_found found = {.key = {OBJECT_INODE, ino, 0}};
+    if (!bound_leases_exclude(f->call, ino))
+        return;
+    paths_note_supplied(f->call, ino, name);
     if (f->again)
         client_leases_ask_ahead(f->call->clients, f->session, ino);
     if (f->count == LEASES_AHEAD || !is_its_own(f, ino) ||
@@ -53,11 +56,11 @@ static bool next_names(void *ctx, const struct object_key *key,
 {
     struct ahead *f = ctx;
     struct dir_bucket bucket;
-    (void)key;
+    const struct tree_position name = {key->ino, key->sub};
     if (bucket_decode(&f->call->request.ws.arena, version->value, &bucket) != OK)
         return false;
     for (uint32_t i = 0; i < bucket.count && f->names < f->most; i++, f->names++)
-        take(f, bucket.entries[i].ino);
+        take(f, bucket.entries[i].ino, name);
     return f->names < f->most;
 }
 
@@ -77,7 +80,7 @@ uint32_t lease_ahead(struct call *call, struct session *session, struct ws_found
     const struct fs_op *op = &call->request.op;
     struct ahead f = {.call = call, .session = session, .out = out, .most = LEASES_AHEAD};
     f.again = goes_on(session, op);
-    if (op->code != FS_UNLINK || !call->able || call->sequence)
+    if (op->code != FS_UNLINK || !call->able || call->sequence || !bound_leases_list(call, op->ino))
         return 0;
     f.most *= f.again ? 2 : 1;
     uint64_t from = name_hash(replica_volume(call->clients->replica), op->name);

@@ -16,6 +16,27 @@ static bool is_vain(const struct call *call)
     return call->request.op.code == FS_LOOKUP && call->request.err == ERR_NOENT;
 }
 
+/* A list of attributes would bring values that the client may not ask for. */
+bool lease_is_plain_read(const struct request *request)
+{
+    const enum err err = request->err;
+    switch (request->op.code) {
+    case FS_LOOKUP:
+        return err == OK || err == ERR_NOENT;
+    case FS_GETXATTR:
+        return (err == OK || err == ERR_NODATA) && !confinement_is_own_attribute(request->op.name);
+    case FS_GETATTR:
+    case FS_ACCESS:
+    case FS_OPEN:
+    case FS_READLINK:
+    case FS_READ:
+    case FS_READDIR:
+        return err == OK;
+    default:
+        return false;
+    }
+}
+
 struct supply {
     struct call *call;
     struct clients *clients;
@@ -69,6 +90,7 @@ static bool lease(const struct supply *s, uint64_t ino, bool must)
         return grant->number == 0 || (must && grant->sliced); /* time_slices.c, SL2 */
     }
     count_leases(c, session);
+    must &= !(inode->wanted && session->bound.is_bound); /* H5: it could only claim to have */
     bool may = must || (may_grant(c, inode, session) && !write_back_misses(s->call, ino));
     if (may) {
         INVARIANT(!prepared_bars(c, ino, false));                             /* Q2 */
@@ -96,7 +118,8 @@ static bool is_leased(struct supply *s, uint64_t ino)
     s->last = ino;
     bool gone = ino == s->orphan && !s->call->able;
     s->leased = gone ? give_up_orphan(s)
-                     : confined_leases_cover(s->call, ino) && lease(s, ino, s->call->sequence);
+                     : confined_leases_cover(s->call, ino) && bound_leases_cover(s->call, ino) &&
+                           lease(s, ino, s->call->sequence);
     s->full |= !s->leased && s->ino_count == s->room;
     if (!s->leased && !s->full)
         s->inos[s->ino_count++] = ino;
@@ -117,7 +140,8 @@ static bool is_journal(const struct supply *s, const struct ws_found *object)
 static void add(struct supply *s, const struct ws_found *object)
 {
     s->bytes += sizeof *object + object->version.value.len;
-    s->full |= s->object_count == s->room || s->bytes > SUPPLY_MAX;
+    s->full |=
+        s->object_count == s->room || s->bytes > SUPPLY_MAX || !bound_leases_show(s->call, object);
     if (!s->full)
         s->objects[s->object_count++] = *object;
 }
@@ -183,8 +207,17 @@ static struct grant *only_lease(const struct supply *s, uint64_t ino)
     const struct granted *inode = grants_find(&s->clients->leases.grants, ino);
     struct grant *grant = inode ? inode->first : NULL;
     bool alone = grant && !grant->next && grant->session == s->session && !grant->number;
-    alone = alone && (grant->exclusive || lessees_may_exclude(s->clients, ino));
+    alone = alone && (grant->exclusive ||
+                      (lessees_may_exclude(s->clients, ino) && bound_leases_exclude(s->call, ino)));
     return alone && (!inode->wanted || s->call->sequence) ? grant : NULL;
+}
+
+/* A bound client may only claim that it has answered the change. */
+static bool had_exclusive_leases(const struct supply *s)
+{
+    const struct session *session = s->session;
+    return s->call->sequence && (!session->bound.is_bound || session->exclusive_count ||
+                                 session->write_back.presence != PRESENT);
 }
 
 /* All that a change wrote, or nothing; of one that was answered before, whatever may be: its agent
@@ -196,7 +229,7 @@ static bool make_exclusive(struct supply *s)
     for (uint32_t i = 0; i < s->object_count; i++)
         all = all && only_lease(s, s->objects[i].key.ino);
     if (!s->call->able || (!all && !s->call->sequence) ||
-        ((transactions_gather(c) || c->lessees.withheld) && !s->call->sequence) ||
+        ((transactions_gather(c) || c->lessees.withheld) && !had_exclusive_leases(s)) ||
         !write_back_record(c, s->session))
         return false;
     s->call->recorded = store_last_stamp(c->store);
@@ -263,7 +296,7 @@ static void supply_names(struct supply *s)
         return;
     const struct grant *grant =
         grant_find(grants_find(&s->clients->leases.grants, ino), s->session);
-    if (!grant || !has_few_names(s, ino) ||
+    if (!grant || !has_few_names(s, ino) || !bound_leases_list(s->call, ino) ||
         now_ns(s->clients) - grant->since < s->clients->timing.failover / FOUGHT_OVER)
         return;
     if (store_scan(store, OBJECT_DIRENT, ino, 0, UINT64_MAX, STAMP_MAX, supply_name, s) == OK)
@@ -303,7 +336,10 @@ static void supply(struct supply *s, bool committed)
 /* It has answered the change, and so has all that this wrote: write_back.c, J1. */
 static bool is_known_there(const struct supply *s)
 {
-    return s->call->sequence && s->ino_count == 0 && !s->others && !s->call->stateless.irregular;
+    const struct call *call = s->call;
+    const bool has_other_time = bound_call_is(&call->bound) && !call->now; /* bound_leases.h, WD5 */
+    return call->sequence && s->ino_count == 0 && !s->others && !call->stateless.irregular &&
+           !has_other_time;
 }
 
 static void fill_reply(struct call *call, struct session *session)

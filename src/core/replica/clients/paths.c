@@ -15,7 +15,7 @@
  *   PA2  An inode without a name is admitted to its owner, to the user who reached it last, and if
  *        the directory of its last known name is passable.
  *   PA3  An open file is exempt where the replica knows of it, by a sealed handle.
- *   PA4  No answer describes an inode that is not reachable. (Bound clients get no leases.)
+ *   PA4  No answer describes an inode that is not reachable. For leases see bound_leases.h.
  *   PA5  The check reads the store, not the request's workspace, so it adds no conflict to a
  *        transaction.
  *   PA6  A file without a valid hint is searched for in all directories, PATHS_STEP buckets at a
@@ -23,6 +23,8 @@
  *   PA7  The same holds for a confined request, but its user counts for nothing: it has no exempt
  *        open file, and needs the last known name of an inode that has none.
  *   PA8  A bound user reads a snapshot or an old version only if the inode admits that user now.
+ *   PA9  The owner of a file may truncate and lock it whatever its mode, as with reads and writes
+ *        (perm_use): the file may have been opened before.
  */
 #include "core/fs/dir.h"
 #include "core/fs/perm.h"
@@ -31,7 +33,6 @@
 #include "core/wire/listings.h"
 #include "core/wire/scopes.h"
 
-#define DEPTH_MAX 65536u /* ends the climb in a damaged tree */
 #define LIST_NAME ".snapshots"
 
 /* One question: may the call's user use this inode in that state? */
@@ -76,14 +77,14 @@ static enum err read_inode(const struct check *k, uint64_t ino, struct inode *ou
 
 static enum err user_passes(const struct check *k, uint64_t ino)
 {
-    const struct fs_cred *cred = cred_of(k->call);
-    if (!checks_user(k->call))
+    if (!checks_user(k->call) || (stamp_equal(k->at, STAMP_MAX) && passes_take(k->call, ino)))
         return OK;
-    for (uint32_t depth = 0; depth < DEPTH_MAX; depth++) {
+    k->call->bound.has_passes = false;
+    for (uint32_t depth = 0; depth < PATHS_DEPTH_MAX; depth++) {
         struct inode dir;
         enum err err = read_inode(k, ino, &dir);
-        if (err == OK && dir.uid != cred->uid)
-            err = perm_evaluate(cred, &dir, PERM_X);
+        if (err == OK && !passes_may_search(cred_of(k->call), &dir))
+            err = ERR_ACCES;
         if (err != OK || ino == FS_ROOT_INO)
             return err == ERR_NOENT ? ERR_STALE : err;
         ino = dir.parent;
@@ -124,6 +125,12 @@ static void note_name(const struct call *call, uint64_t ino, uint64_t dir, uint6
     hint->dir = dir;
     hint->bucket = bucket;
     hint->earlier = may_read_earlier(call);
+}
+
+void paths_note_supplied(const struct call *call, uint64_t ino, struct tree_position name)
+{
+    if (is_bound(call))
+        note_name(call, ino, name.dir, name.hash);
 }
 
 static void note_user(const struct call *call, uint64_t ino)
@@ -456,6 +463,29 @@ static enum err check_confined(struct call *call)
     return err;
 }
 
+/* PA9 */
+static void exempt_owner(struct call *call)
+{
+    struct fs_op *op = &call->request.op;
+    const bool truncates =
+        op->code == FS_SETATTR && (op->set & ~(uint32_t)FS_SET_MTIME_NOW) == FS_SET_SIZE;
+    struct inode inode;
+    if ((truncates || op->code == FS_LOCK) && checks_user(call) && !op->txn &&
+        paths_read_inode(call, STAMP_MAX, op->ino, &inode) == OK && inode.uid == op->cred.uid)
+        op->cred.checked = call->bound.is_by_owner = true;
+}
+
+/* What an earlier check of the call has found is void. */
+static void begin_check(struct call *call)
+{
+    const struct session *session = bound_session_of(call);
+    call->request.op.cred.checked &= !call->bound.is_by_owner;
+    call->bound.is_by_owner = false;
+    call->bound.has_passes = session != NULL;
+    call->bound.withdrawals = session ? session->bound.withdrawals : 0;
+    bound_renew_groups(call);
+}
+
 static enum err check_request(struct call *call)
 {
     const struct fs_op *op = &call->request.op;
@@ -468,6 +498,7 @@ static enum err check_request(struct call *call)
         return err;
     check_predecessor(call);
     limit_listing(call);
+    exempt_owner(call);
     return OK;
 }
 
@@ -485,9 +516,17 @@ static void next_step(struct env_timer *timer)
         c->env->ops->timer_start(c->env, timer, 1);
 }
 
+bool paths_admit(struct call *call)
+{
+    INVARIANT(!call_is_confined(call));
+    begin_check(call);
+    return !checks_user(call) || check_request(call) == OK;
+}
+
 bool paths_takes(struct call *call)
 {
     struct clients *c = call->clients;
+    begin_check(call);
     if (!checks_user(call) && !call_is_confined(call))
         return false;
     enum err err = check_request(call);
@@ -603,4 +642,5 @@ void paths_end(struct clients *c)
 {
     c->env->ops->timer_stop(c->env, &c->paths.timer);
     name_hints_free(&c->paths.hints);
+    hash_free(&c->paths.coverings);
 }

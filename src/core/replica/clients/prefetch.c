@@ -311,6 +311,8 @@ static void visit(struct walk *walk, uint64_t ino, struct tree_position name)
         return;
     if ((inode && inode->wanted) || client_leases_rest(c, ino) || time_slices_is_shared(c, ino))
         return; /* PF4 */
+    if (walk->exclusive && !bound_leases_exclude(walk->extras.call, ino))
+        return;
     if (inode && extras_conflict(&walk->extras, ino, walk->exclusive)) {
         if (is_in_use(walk, inode))
             return;
@@ -321,6 +323,7 @@ static void visit(struct walk *walk, uint64_t ino, struct tree_position name)
             return;
         grant->supplied_in = walk->extras.session->prefetching.scans;
         grant->name = name;
+        paths_note_supplied(walk->extras.call, ino, name);
     }
     walk->found++;
 }

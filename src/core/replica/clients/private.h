@@ -9,7 +9,7 @@
  *                      removed_names.c
  *   lost histories     positions.c
  *   guests             guests.c: machines of which nothing is remembered, and that only read
- *   bound clients      paths.c: the directories above an inode
+ *   bound clients      bound.c; bound_leases.c; paths.c, passes.c: the directories above an inode
  *   restricted ones    confinement.c: the directories that they were granted
  *   leases             client_leases.c: given and asked back; grants.c: who has which;
  *                      lease_supply.c, lease_ahead.c: what goes with an answer; write_back.c;
@@ -36,6 +36,7 @@
 #include "core/replica/clients/answers.h"
 #include "core/replica/clients/barrier.h"
 #include "core/replica/clients/batch.h"
+#include "core/replica/clients/bound_leases.h"
 #include "core/replica/clients/client_leases.h"
 #include "core/replica/clients/clients.h"
 #include "core/replica/clients/confinement.h"
@@ -45,6 +46,7 @@
 #include "core/replica/clients/lessees.h"
 #include "core/replica/clients/lock_takeover.h"
 #include "core/replica/clients/locks.h"
+#include "core/replica/clients/passes.h"
 #include "core/replica/clients/paths.h"
 #include "core/replica/clients/planned_move.h"
 #include "core/replica/clients/positions.h"
@@ -112,6 +114,8 @@ struct clients {
     struct preparations preparations;
     struct guests guests;
     struct paths paths;
+    struct passes passes;
+    uint32_t withdrawing; /* sessions: bound.h */
     struct watchers watchers;
     struct letter *letters;
     uint32_t away_count, missing_count; /* sessions that are AWAY, and MISSING: write_back.h */

@@ -423,6 +423,8 @@ static enum err record(struct request *request)
         (call->reign != c->group->term && !MUTANT(commit_of_old_reign)))
         return ERR_MOVED;
     bool reads = call->kind != CALL_OWN && serve_only_reads(&request->op);
+    if (bound_permits(call) != OK)
+        return ERR_PERM;
     if (prepared_delays(call)) {
         bool decides = request->op.code == FS_COMMIT && request->op.value.len;
         call->reason = decides ? REASON_NONE : REASON_PREPARED;
@@ -482,7 +484,7 @@ static void agreed(struct request *request)
     struct session *session = lessee_find(c, call->session);
     if (!call->reason && call->caches && session && !call->stepped &&
         !fs_is_unleased(&request->op) && confined_leases_supply(call, session) &&
-        (!call->stateless.irregular || call->sequence))
+        (!call->stateless.irregular || call->sequence) && bound_leases_supply(call))
         client_leases_supply(call, session);
 }
 
@@ -754,6 +756,7 @@ void serve_new(struct call *call, struct slot *slot, const struct message *m)
         slot->call = call;
     }
     call_adopt(call, m);
+    bound_arrived(call);
     if (!direct_call_begin(call, m))
         return;
     if (!has_least(c) || m->request.op.txn)

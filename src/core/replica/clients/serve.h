@@ -71,6 +71,7 @@ struct session {
     uint32_t asker;       /* relay.c: `from` passes on what is said to it */
     struct stamp mark;    /* of the record that says so */
     struct client_clock clock;
+    struct bound_session bound;
     struct write_back write_back;
     struct absence absence;
     struct footprint footprint;

@@ -104,6 +104,7 @@ void session_drop(struct clients *c, struct session *session)
         free((void *)(uintptr_t)session->slots[i].quiet.value.data);
     }
     client_leases_forget(c, session);
+    bound_free(c, session);
     transactions_end(c, session->id);
     snapshot_reads_end(c, session->id);
     write_back_set_presence(c, session, PRESENT);
@@ -144,6 +145,7 @@ static bool load_one(void *ctx, const struct object_key *key, const struct objec
     }
     struct session *session = session_add(ctx, key->ino);
     locks_loaded(session, key->sub);
+    bound_load(session, key->sub, version->value);
     holdings_load(ctx, session, key->sub, version->value);
     suspension_load(session, key->sub, version);
     removed_names_load(ctx, session, key->sub, version->value);

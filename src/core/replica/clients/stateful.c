@@ -45,6 +45,7 @@ static void answer_open(struct call *call)
     if (session) {
         answer.terms.numbers.from = session->write_back.loan.from;
         answer.terms.numbers.to = session->write_back.loan.to;
+        bound_tell(c, session, &answer);
     }
     send_message(c->group, call->from, &answer);
 }
@@ -52,8 +53,12 @@ static void answer_open(struct call *call)
 static void answer_when_committed(struct clients *c, uint32_t from, uint64_t id,
                                   const struct message *m)
 {
+    struct session *session = session_find(c, id);
+    if (!bound_is_its_own(session, m))
+        return;
+    bound_heard(c, session, m);
+    session_heard(c, session, from, m);
     struct call *call = call_own(c, answer_open);
-    session_heard(c, session_find(c, id), from, m);
     call->session = id;
     call->serial = m->serial;
     call->from = from;
@@ -167,6 +172,8 @@ static bool hears(struct clients *c, uint32_t from, const struct message *m)
 {
     if (m->kind != MESSAGE_REQUEST && is_relayed(c, from, m))
         return false;
+    if (m->user.bound && !bound_is_its_own(session_find(c, m->session), m))
+        return false;
     return m->kind == MESSAGE_RENEW || m->kind == MESSAGE_REQUEST || session_find(c, m->session);
 }
 
@@ -175,6 +182,7 @@ static void renew(struct clients *c, uint32_t from, const struct message *m)
     struct session *session = session_find(c, m->session);
     if (session && leads(c)) { /* it is there, whatever we can do for it */
         session_heard(c, session, from, m);
+        bound_heard(c, session, m);
         client_clock_heard(c, &session->clock, m);
     }
     /* A primary that does not know yet that it was deposed lacks the sessions of later views. */
@@ -200,6 +208,7 @@ static void renew(struct clients *c, uint32_t from, const struct message *m)
         removed_names_renewed(c, session, &m->renew.behind);
         write_back_heard(c, session, m);
         answer.terms.pause_ns = resting_renewed(c, session, m->renew.pause_ns);
+        bound_tell(c, session, &answer);
     }
     send_message(c->group, from, &answer);
 }
@@ -213,6 +222,7 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
         return;
     }
     session_heard(c, session, from, m);
+    bound_heard(c, session, m);
     session->pause_ns = 0;
     client_clock_heard(c, &session->clock, m);
     if (!client_clock_admits(c, &session->clock) ||
@@ -241,9 +251,10 @@ static void request(struct clients *c, uint32_t from, const struct message *m)
         return;
     }
     struct call *call = call_of(c, CALL_LEADER, from, m);
-    /* Others' kernels are not trusted with more; a transaction sees another state; and what a
-     * machine that was apart has changed is too much to be named. */
-    call->caches = m->request.caches && m->request.op.cred.checked && !m->request.op.txn &&
+    /* A transaction sees another state; and what a machine that was apart has changed is too much
+     * to be named. */
+    const bool checks = m->user.bound ? bound_may_cache(c, session, m) : m->request.op.cred.checked;
+    call->caches = m->request.caches && checks && !m->request.op.txn &&
                    !(m->request.op.code == FS_WRITE && (m->request.op.flags & FS_WRITE_CHANGES));
     call->able = m->request.behind.able && session->write_back.able;
     call->sequence = m->request.behind.sequence;

@@ -19,6 +19,7 @@
 #include "core/fs/dir.h"
 #include "core/replica/clients/private.h"
 #include "core/replica/feed/feed.h"
+#include "core/wire/binding.h"
 #include "core/wire/scopes.h"
 
 #define MS            UINT64_C(1000000)
@@ -297,6 +298,22 @@ void watchers_asked(struct clients *c, uint32_t from, const struct message *m)
         send_answer(c, &poll, OK, NULL);
     } else if (!question.keeps_alive) {
         serve_poll(c, hold_poll(c, &poll));
+    }
+}
+
+void watchers_follow_users(struct clients *c, bound_user_fn *user_of, void *ctx)
+{
+    for (uint32_t i = c->watchers.polls.count; i-- > 0;) {
+        struct poll *poll = (struct poll *)c->watchers.polls.entries + i;
+        struct fs_cred current = poll->reader.cred;
+        if (!current.bound)
+            continue;
+        const struct fs_cred user = user_of(ctx, current.uid);
+        binding_apply(&user, &current);
+        if (binding_digest(&current) == binding_digest(&poll->reader.cred))
+            continue;
+        send_answer(c, poll, OK, NULL);
+        drop_poll(c, poll);
     }
 }
 

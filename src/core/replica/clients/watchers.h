@@ -8,6 +8,7 @@
 
 #include "core/base/hash_table.h"
 #include "core/env/env.h"
+#include "core/replica/clients/bound.h"
 #include "core/wire/message.h"
 
 #define WATCHERS_MAX 1024u /* of one volume */
@@ -37,6 +38,8 @@ void watchers_committing(const struct call *call);
 void watchers_writing_ahead(struct clients *c, uint64_t txn);
 /* The call has been executed, with or without success. */
 void watchers_executed(const struct call *call);
+/* Ends the polls of bound clients that were made with other groups than their users have now. */
+void watchers_follow_users(struct clients *c, bound_user_fn *user_of, void *ctx);
 void watchers_tick(struct clients *c);
 /* This replica leads no more. */
 void watchers_end(struct clients *c);

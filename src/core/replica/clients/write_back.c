@@ -32,7 +32,7 @@
  *       change that it has answered is made, or waits for the replicas or for chunk servers, and,
  *       while it owes changes, when data moves on its connection. That ends: it is promised nothing
  *       meanwhile (H4). Moving data counts as being heard even if it owes nothing: its answer may
- *       be queued behind it.
+ *       be queued behind it. For a bound session, BO4 of bound.h limits all this.
  *   J9  No two sessions are lent the same inode number.
  *   J10 An exclusive lease becomes shared when its client has released the last request that used
  *       it (core/client/cache/idle_leases.h).
@@ -142,6 +142,8 @@ bool write_back_record(struct clients *c, struct session *session)
     uint8_t mark[WRITE_BACK_MARK];
     if (session->write_back.ahead)
         return true;
+    if (!bound_record(c, session))
+        return false;
     suspension_prepare(c, session);
     session->write_back.ahead = true;
     struct bytes value = write_back_mark(&session->write_back, mark);
@@ -332,7 +334,8 @@ bool write_back_may_make(struct clients *c, const struct session *session, uint6
 {
     struct object_version there;
     struct object_key key = {.kind = OBJECT_INODE, .ino = ino};
-    bool own = c->contract.apart && ino >= APART_INO && ino < 2 * APART_INO;
+    bool own =
+        c->contract.apart && !session->bound.is_bound && ino >= APART_INO && ino < 2 * APART_INO;
     bool given = ino >= session->write_back.loan.from && ino < session->write_back.loan.to;
     return (given || own) && store_get(c->store, key, STAMP_MAX, &there) == OK && !there.present;
 }
@@ -392,6 +395,7 @@ static void note_progress(struct clients *c)
         note_link(c, session);
     note_calls(c, &c->held);
     note_calls(c, &c->waiting);
+    note_calls(c, &c->paths.searching);
     for (const struct call *call = c->parked.first; call; call = call->wait_next)
         if (call->reason == REASON_THROTTLE)
             note_waiting(c, call);
@@ -401,8 +405,9 @@ static void note_progress(struct clients *c)
 bool write_back_is_stuck(const struct clients *c, const struct session *session, uint64_t since)
 {
     uint64_t progressed = session->write_back.progressed;
-    return now_ns(c) >=
-           (progressed > since ? progressed : since) + 2 * c->timing.failover + grace(c);
+    return bound_has_held(c, session, since) ||
+           now_ns(c) >=
+               (progressed > since ? progressed : since) + 2 * c->timing.failover + grace(c);
 }
 
 /* --- who does not come back --- */

@@ -27,6 +27,7 @@ core_sources += files(
   'room.c',
   'safety.c',
   'stream.c',
+  'users.c',
   'view_change.c',
   'window.c',
 )

@@ -80,7 +80,9 @@ void request_user_delete(struct ask *ask);
 
 /* --- change.c --- */
 
-/* Answers when this node enforces the change with that "revision", and has saved it. */
+/* Answers when this node enforces the change with that "revision", and has saved it. With
+ * "leases", its bound clients must also have given up what they cached under former groups; while
+ * they have not, the answer is "pending". */
 void request_access_await(struct ask *ask);
 
 #endif

@@ -5,6 +5,8 @@
  * Invariants
  *   AH1  Each change expects and rewrites ACCESS_CHANGED_KEY, so it rests on all earlier ones.
  *   AH2  It is answered when each running node enforces it and has it on disk, or is named.
+ *   AH3  A change of groups also waits for the leases of bound clients. Nodes are asked in short
+ *        rounds, so that one that has frozen is named soon.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,10 +15,13 @@
 #include "node/cell/calls.h"
 #include "node/cell/commands.h"
 #include "node/cell/registry/local_copy.h"
+#include "node/cell/volumes/loop.h"
 
 #define CONFIRM_MS 2500u
 #define AWAIT_NS   (2000 * CELL_MS)
 #define POLL_NS    (2 * CELL_MS)
+#define RECALL_NS  (20 * CELL_MS)               /* between two looks at the leases */
+#define LEASES_NS  (90000 * CELL_MS)            /* no round begins later */
 #define REMOVED_S  (INT64_C(30) * 24 * 60 * 60) /* a removed record is kept so long */
 
 static int64_t now_s(const struct cell *cell)
@@ -69,10 +74,26 @@ static void tidy(struct edit *edit)
 
 /* --- AH2 --- */
 
+static void confirm(struct access_change *change);
+
+/* AH3 */
+static bool needs_another_round(const struct ask *ask, const struct call_set *all)
+{
+    for (const struct gathered *one = all->of; one < all->of + all->count; one++)
+        if (json_get_true(one->answer, "pending"))
+            return !ask->cell->stopping && cell_now(ask->cell) - ask->began_ns < LEASES_NS;
+    return false;
+}
+
 static void confirmed(void *ctx, const struct call_set *all)
 {
     struct access_change *change = ctx;
     const struct catalog *catalog = change->ask->cell->catalog;
+    if (needs_another_round(change->ask, all)) {
+        json_array_clear(json_object_get(change->answer, "away"));
+        confirm(change);
+        return;
+    }
     for (const struct gathered *one = all->of; one < all->of + all->count; one++)
         if (!json_get_true(one->answer, "ok"))
             json_array_append_new(json_object_get(change->answer, "silent"),
@@ -92,10 +113,12 @@ static void confirm(struct access_change *change)
         else
             json_array_append_new(json_object_get(change->answer, "away"), json_string(node->name));
     }
-    call_nodes(cell, &nodes,
-               json_pack("{s:s, s:o}", "request", "access-await", "revision",
-                         json_number(change->edit.revision)),
-               confirmed, change);
+    json_t *request = json_pack("{s:s, s:o}", "request", "access-await", "revision",
+                                json_number(change->edit.revision));
+    if (change->changes_groups &&
+        wire_has(versions_common(&cell->versions), WIRE_FEATURE_BOUND_LEASES))
+        json_object_set_new(request, "leases", json_true());
+    call_nodes(cell, &nodes, request, confirmed, change);
 }
 
 static void await_again(struct env_timer *timer)
@@ -107,15 +130,19 @@ void request_access_await(struct ask *ask)
 {
     struct cell *cell = ask->cell;
     const uint64_t revision = (uint64_t)json_get_integer(ask->json, "revision");
-    if (catalog_is_own(cell->catalog) &&
-        catalog_key(cell->catalog, ACCESS_CHANGED_KEY)->revision >= revision) {
+    const bool is_known = catalog_is_own(cell->catalog) &&
+                          catalog_key(cell->catalog, ACCESS_CHANGED_KEY)->revision >= revision;
+    const bool is_over = cell->stopping || cell_now(cell) - ask->began_ns > AWAIT_NS;
+    if (is_known && (!json_get_true(ask->json, "leases") || hosts_follow_users(cell))) {
         local_copy_flush(cell); /* AC5 */
         ask_done(ask);
-    } else if (cell->stopping || cell_now(cell) - ask->began_ns > AWAIT_NS) {
-        ask_fail_registry(ask, ERR_REGISTRY);
-    } else {
+    } else if (!is_over) {
         ask->timer.fire = await_again;
-        cell->env->ops->timer_start(cell->env, &ask->timer, POLL_NS);
+        cell->env->ops->timer_start(cell->env, &ask->timer, is_known ? RECALL_NS : POLL_NS);
+    } else if (is_known && !cell->stopping) {
+        ask_finish(ask, json_pack("{s:b, s:b}", "ok", false, "pending", true));
+    } else {
+        ask_fail_registry(ask, ERR_REGISTRY);
     }
 }
 

@@ -59,6 +59,7 @@ struct access_change {
     /* Adds one write to the edit, and the result to `answer`. A failure has a sentence in
      * `error`. It may run several times. */
     enum err (*make)(struct access_change *change);
+    bool changes_groups; /* `make` sets it */
     json_t *answer;
     struct store_error error;
 };

@@ -167,6 +167,7 @@ static enum err set(struct access_change *change)
     const json_t *groups = json_object_get(request, "groups");
     const struct gate_user *old = user_of(change->edit.cell, asked_uid(change->ask));
     struct gate_user user = {.uid = asked_uid(change->ask)};
+    change->changes_groups = true;
     if (!old && !gid)
         return say_unknown(&change->error, user.uid);
     user.gid = gid ? (uint32_t)json_integer_value(gid) : old->gid;
@@ -207,6 +208,7 @@ static enum err forget(struct access_change *change)
         return err_say(&change->error, ERR_NOENT,
                        "The cell has no groups for the user %u. See: pactfs user list", uid);
     edit_delete(&change->edit, key);
+    change->changes_groups = true;
     return OK;
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "core/replica/primary_backup/users.h"
 #include "node/cell/migration/migration.h"
 #include "node/cell/volumes/host.h"
 #include "node/cell/volumes/loop_net.h"
@@ -215,13 +216,36 @@ bool host_loop_takes(struct cell *cell, const struct inbound *inbound,
     return true;
 }
 
-/* With a full queue this is the back-pressure: the node reads nothing until the queue is empty. */
-void host_loop_deliver(struct host *host, uint32_t from, const struct message *message)
+static void catch_up(struct host *host)
 {
     host_recall(host);
     if (must_queue(host))
         strand_drain(host->strand);
     INVARIANT(!must_queue(host));
+}
+
+static struct fs_cred current_user(void *cell, uint32_t uid)
+{
+    return gate_user_cred(uid, user_of(cell, uid));
+}
+
+/* Messages that wait have passed the gate with the former groups, so they come first. */
+bool hosts_follow_users(struct cell *cell)
+{
+    bool done = true;
+    for (struct host *host = cell->hosts.first; host; host = host->next) {
+        if (host->manager)
+            catch_up(host);
+        if (host->manager) /* one of those messages may have closed it */
+            done &= rm_follow_users(host->manager, current_user, cell);
+    }
+    return done;
+}
+
+/* With a full queue this is the back-pressure: the node reads nothing until the queue is empty. */
+void host_loop_deliver(struct host *host, uint32_t from, const struct message *message)
+{
+    catch_up(host);
     uint64_t began = uv_hrtime();
     if (host->manager)
         rm_deliver(host->manager, from, message);

@@ -49,6 +49,8 @@ bool host_loop_takes(struct cell *cell, const struct inbound *inbound,
 /* Now, behind all that waits. The host has a manager. */
 void host_loop_deliver(struct host *host, uint32_t from, const struct message *message);
 void host_loop_lost(struct host *host, uint32_t peer);
+/* Makes the replicas follow user_of, as clients_follow_users does. Repeat it until it is true. */
+bool hosts_follow_users(struct cell *cell);
 
 /* --- for the replica manager --- */
 
