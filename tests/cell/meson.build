@@ -55,7 +55,7 @@ test('cell_near_cache', python, suite: 'cell', args: files('near_cache_test.py')
   env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})
 test('cell_chunk_programs', python, suite: 'cell', args: files('chunk_programs_test.py'), depends: [cell_tool, pactfs, fsx_exe, posix_exe],
   timeout: 1200, env: cell_env)
-foreach name : ['budget', 'calls', 'cold', 'contract_change', 'growth', 'ino32', 'local_disks', 'ordinary_users', 'queues', 'repeated', 'seaweedfs', 'stalled_disk', 'standby', 'standby_contact', 'threads', 'usage', 'waits']
+foreach name : ['bound', 'budget', 'calls', 'cold', 'contract_change', 'growth', 'ino32', 'local_disks', 'ordinary_users', 'queues', 'repeated', 'seaweedfs', 'stalled_disk', 'standby', 'standby_contact', 'threads', 'usage', 'waits']
   test('cell_' + name, python, suite: 'cell', args: files(name + '_test.py'), depends: [cell_tool, pactfs], timeout: 600,
     env: {'CELL_TOOL': cell_tool.full_path(), 'PACTFS': pactfs.full_path()})
 endforeach
