@@ -137,13 +137,15 @@ PEERS: dict[str, Callable[[Path], Mounter]] = {'cephfs': cephfs, 'glusterfs': gl
                                                'glusterfs-arbiter': lambda top: glusterfs(top, 'arbiter', 1)}
 
 
-def cell(program: str, contract: str, top: Path) -> Mounter:
+def cell(program: str, contract: str, top: Path, invited: dict[str, list[str]] | None = None) -> Mounter:
+    """`invited`: more words for the invitations of some clients, by the names of their mount points."""
     def invitation(*role: str) -> str:
-        return run(program, 'invite', '--home', top / 'n1', *role).split()[0]
+        return next(word for word in run(program, 'invite', '--home', top / 'n1', *role).split() if word.startswith('PF'))
 
     def mount_client(mount: Path, prefix: list[str]) -> None:
-        run(*prefix, program, 'join', invitation('--client'), f'{mount}.home', '--name', mount.name)
-        run(*prefix, program, 'mount', 'bench', mount, '--home', f'{mount}.home')
+        home = top / f'{mount.name}.home'
+        run(*prefix, program, 'join', invitation('--client', *(invited or {}).get(mount.name, ())), home, '--name', mount.name)
+        run(*prefix, program, 'mount', 'bench', mount, '--home', home)
     for number in (1, 2, 3):
         verb = ['init'] if number == 1 else ['join', invitation()]
         run(program, *verb, top / f'n{number}', '--name', f'n{number}', '--listen', f'{ADDRESS}:47{number}0')
