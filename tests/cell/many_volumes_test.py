@@ -3,7 +3,7 @@
 """Many volumes: all are healthy and usable, each takes little of the disk and of the address space, and Prometheus gets
 the metrics of all of them, and of the mounts, from a service that keeps its port.
 
-PACTFS_SOAK=1: 256 volumes, the most that a node holds, on three nodes.
+PACTFS_SOAK=1: 256 volumes on three nodes.
 """
 import contextlib
 import http.client

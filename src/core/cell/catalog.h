@@ -23,7 +23,7 @@
 #include "core/registry/records.h"
 
 #define CELL_VOLUMES_MAX  4096u
-#define CELL_REPLICAS_MAX 256u /* on one node */
+#define CELL_REPLICAS_MAX 1024u /* on one node */
 #define CELL_MS           UINT64_C(1000000)
 #define CATALOG_LISTENERS 12u
 

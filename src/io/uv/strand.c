@@ -21,6 +21,14 @@
 #define NS_PER_S    UINT64_C(1000000000)
 #define POSTED_MOST (4u << 20) /* bytes that wait for the main loop */
 
+/* An idle replica has a timer every 50 ms. Those of many strands are rounded up to common moments,
+ * so that they share a wake-up, and their messages a packet. */
+#define CROWD    64u
+#define LONG_NS  UINT64_C(40000000)
+#define SLACK_NS UINT64_C(4000000)
+
+static atomic_uint strands; /* of this process */
+
 /* A running timer. */
 struct alarm {
     RB_ENTRY(alarm) link;
@@ -186,6 +194,15 @@ static void timer_stop(struct env *env, struct env_timer *timer)
     timer->impl = NULL;
 }
 
+static uint64_t due_of(uint64_t now, uint64_t after_ns)
+{
+    if (after_ns >= NEVER - SLACK_NS - now)
+        return NEVER;
+    const uint64_t due = now + after_ns;
+    return after_ns >= LONG_NS && atomic_load(&strands) > CROWD ? due + SLACK_NS - due % SLACK_NS
+                                                                : due;
+}
+
 static void timer_start(struct env *env, struct env_timer *timer, uint64_t after_ns)
 {
     struct strand *s = strand_of(env);
@@ -193,7 +210,7 @@ static void timer_start(struct env *env, struct env_timer *timer, uint64_t after
     INVARIANT(timer->fire);
     timer_stop(env, timer);
     struct alarm *alarm = timer->impl = allocated(malloc(sizeof *alarm));
-    *alarm = (struct alarm){.due_ns = after_ns < NEVER - now ? now + after_ns : NEVER,
+    *alarm = (struct alarm){.due_ns = due_of(now, after_ns),
                             .serial = ++s->serial,
                             .at_once = after_ns == 0,
                             .timer = timer};
@@ -456,6 +473,7 @@ struct strand *strand_new(struct env *main, uint32_t workers)
 {
     struct strand *s = zalloc(sizeof *s);
     pthread_condattr_t monotonic; /* the clock of uv_hrtime */
+    atomic_fetch_add(&strands, 1);
     s->ops = *main->ops;
     s->ops.submit = submit;
     s->ops.timer_start = timer_start;
@@ -498,6 +516,7 @@ static void closed(uv_handle_t *handle)
 void strand_free(struct strand *s)
 {
     INVARIANT(strand_is_idle(s) && !s->ringing);
+    atomic_fetch_sub(&strands, 1);
     pthread_mutex_lock(&s->mutex);
     s->ends = true;
     pthread_cond_signal(&s->changed);

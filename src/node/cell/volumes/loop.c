@@ -29,7 +29,7 @@ struct host_loop {
     struct arena arena;  /* of the one that is */
     /* the main loop's */
     struct env_timer leave;
-    bool wants_thread, asked, busy;
+    bool wants_thread, asked, was_slow, busy;
     uint64_t delivering_ns;                /* in all, in host_loop_deliver */
     uint64_t looked_ns, busy_ns;           /* at the last tick */
     uint64_t in_use_until, contends_until; /* by cell_now */
@@ -107,7 +107,10 @@ static void measure(struct host_loop *loop, uint64_t now)
 {
     uint64_t busy_ns = strand_busy_ns(loop->host->strand) + loop->delivering_ns;
     INVARIANT(busy_ns >= loop->busy_ns);
-    loop->busy = (busy_ns - loop->busy_ns) * 100 > (now - loop->looked_ns) * BUSY_PERCENT;
+    const bool slow = (busy_ns - loop->busy_ns) * 100 > (now - loop->looked_ns) * BUSY_PERCENT;
+    /* An idle volume is slow once when the node loses its processor during a heartbeat. */
+    loop->busy = slow && (loop->asked || loop->was_slow);
+    loop->was_slow = slow;
     if (loop->busy || loop->asked)
         loop->in_use_until = now + LATELY_NS;
     loop->asked = false;
