@@ -365,6 +365,8 @@ See _docs/operate/contracts.md_.
 		pin the replicas to these nodes, as in alpha,beta or rack=b
 	*--owner* _USER_[:_GROUP_]
 		the owner of its root directory (default: you)
+	*--path* _PATH_
+		its place in the tree of mount *--all*, as in home/ann
 
 *pactfs volume import* _HOME_ [_NAME_] [_KEY_=_VALUE_]...
 	Copy a local volume into the cell, with its snapshots. HOME is the local volume's home, which is only read. Stop it first with pactfs down, or mount it read-only. The new volume has the home's name unless you give one, and a contract as with pactfs volume create. It gets that name only when everything has arrived; after an interruption, repeat the command.
@@ -377,12 +379,14 @@ See _docs/operate/contracts.md_.
 		pin the replicas to these nodes
 
 *pactfs volume set* _VOLUME_ [_KEY_=_VALUE_]...
-	Change a volume's contract, or the nodes of its replicas. pactfs contract list shows the presets and keys. With the preset bft, *--on* replaces one replica at a time, and needs the owner's key.
+	Change a volume's contract, its path, or the nodes of its replicas. pactfs contract list shows the presets and keys. With the preset bft, *--on* replaces one replica at a time, and needs the owner's key.
 
 	It asks before it deletes versions, snapshots or replicas. Without a terminal it then needs *--yes*.
 
 	*--on* _NODES_|_SELECTOR_|*any*
 		move the replicas to these nodes; any lets the cell place them
+	*--path* _PATH_
+		its place in the tree of mount *--all*, as in home/ann
 	*--yes*
 		do not ask for confirmation
 	*--dry-run*
@@ -1449,7 +1453,9 @@ See _docs/uses/kubernetes.md_.
 	*--create*
 		first create the volume if it is missing; also takes *--owner*
 	*--all*
-		all with mount = auto or boot, at DIR/CELL/NAME (default: /pactfs)
+		all with mount = auto or boot, at DIR/CELL/PATH (default: /pactfs)
+	*--cell* _CELL_
+		with *--all*: only this cell's volumes, at DIR/PATH
 	*--allow-other*
 		open the mount to other users, as root's mounts are
 	*--ino32*
@@ -1470,7 +1476,7 @@ See _docs/uses/kubernetes.md_.
 		show what would happen, and change nothing
 
 *pactfs handover* [_MOUNT_]
-	Upgrade a mount to this version of pactfs, without unmounting. It restarts the process that serves a mount of a cell's volume. Open files and locks stay, and calls only wait. If the new process fails, the earlier program takes over again.
+	Upgrade a mount to this version of pactfs, without unmounting. It restarts the process that serves a mount of a cell's volume, or a tree of mount *--all*. Open files and locks stay, and calls only wait. If the new process fails, the earlier program takes over again.
 
 	Exit code 3: nothing is mounted there.
 
@@ -1872,7 +1878,8 @@ _HOME/log_, _HOME/mounts/_ the logs of the process and of its mounts++
 _/var/lib/pactfs/cells/_, _~/.local/state/pactfs/cells/_ links from cell names to homes
 
 _docs/internals/formats.md_ lists all files. The unit _pactfs@.service_ runs *pactfs serve --last-mount* for one home, as in
-*systemctl enable --now pactfs@srv-cell* for _/srv/cell_. _pactfs-names.service_ provides _/pactfs_ at boot.
+*systemctl enable --now pactfs@srv-cell* for _/srv/cell_. _pactfs-names.service_ provides _/pactfs_ at boot, and
+_pactfs-tree@lab.service_ the tree of the cell lab at _/lab_.
 
 # ENVIRONMENT
 

@@ -25,6 +25,7 @@ cli_sources += files(
   'snapshot.c',
   'start.c',
   'table.c',
+  'tree.c',
   'unit.c',
   'volume_state.c',
   'wait.c',

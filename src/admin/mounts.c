@@ -401,6 +401,10 @@ json_t *mounts_start(const struct mount_start *start, pid_t *pid)
         words[count++] = "--snapshot";
         words[count++] = start->snapshot;
     }
+    if (start->uuid) {
+        words[count++] = "--uuid";
+        words[count++] = start->uuid;
+    }
     if (start->subdirectory) {
         words[count++] = "--subdir";
         words[count++] = start->subdirectory;

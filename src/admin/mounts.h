@@ -65,6 +65,7 @@ enum mount_state mounts_state(const char *home, const struct mount_entry *entry)
  * resolved. The agent's answer, or NULL. */
 struct mount_start {
     const char *home, *volume, *dir;
+    const char *uuid;         /* of the volume, whatever its name is by now; or NULL */
     const char *subdirectory; /* as the user wrote it; NULL: the whole volume */
     bool allow_other;
     bool apart;           /* the process leaves this one's control group */

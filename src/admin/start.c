@@ -14,7 +14,7 @@
 #include "core/base/assert.h"
 #include "io/os/process.h"
 
-#define BACKGROUND_WORDS 40u
+#define BACKGROUND_WORDS 56u
 #define READY_FD         (STDERR_FILENO + 1)
 
 struct words {

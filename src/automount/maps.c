@@ -4,7 +4,10 @@
  * the rest, by mount.pactfs. It knows the first map from /etc/auto.master.d/pactfs.autofs.
  *
  *     SPACE_MAPS/auto.pactfs     a line for each cell, and @, a link to the first
- *     SPACE_MAPS/cell.CELL       a line for each of its volumes
+ *     SPACE_MAPS/cell.CELL       a line for each volume and directory at the top of its tree
+ *     SPACE_MAPS/cell.CELL+A+B   likewise for the directory A/B
+ *
+ * Volumes inside other volumes get no line.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -24,6 +27,7 @@
 #include "node/service.h"
 
 #define PID_FILE "/run/autofs.pid"
+#define MAP_NAME (RECORD_NAME_MAX + VOLUME_PATH_MAX + 8)
 
 /* The process of automount; 0: it does not run. */
 static pid_t automount(void)
@@ -54,7 +58,7 @@ static void tell(void)
 
 static bool write_map(const char *name, const struct text *text)
 {
-    char path[128];
+    char path[MAP_NAME + sizeof SPACE_MAPS];
     struct store_error error = {""};
     struct bytes bytes = {(const uint8_t *)text_string(text), text->len};
     snprintf(path, sizeof path, "%s/%s", SPACE_MAPS, name);
@@ -68,19 +72,76 @@ static bool write_map(const char *name, const struct text *text)
     return true;
 }
 
-bool space_map_cell(const struct space_cell *cell)
+static bool has_map(const struct space_node *node)
 {
+    return !space_is_volume(node) && !node->outer && node != node->cell->nodes[1];
+}
+
+static const char *map_name(const struct space_node *dir, char name[MAP_NAME])
+{
+    snprintf(name, MAP_NAME, "cell.%s%s%s", dir->cell->name, dir->parent ? "+" : "", dir->path);
+    for (char *slash; (slash = strchr(name, '/'));)
+        *slash = '+';
+    return name;
+}
+
+/* False: nothing is new. */
+static bool map_directory(const struct space_node *dir)
+{
+    const struct space_cell *cell = dir->cell;
+    const char *flags = cell->space->flags;
     struct text text = {0};
-    char name[RECORD_NAME_MAX + 8];
-    for (uint32_t i = 0; i < cell->count; i++)
-        if (cell->volumes[i]->listed)
-            text_add(&text, "%s -fstype=pactfs,wait=0%s%s :%s/%s\n", cell->volumes[i]->name,
-                     cell->space->flags[0] ? "," : "", cell->space->flags, cell->name,
-                     cell->volumes[i]->name);
-    snprintf(name, sizeof name, "cell.%s", cell->name);
-    bool news = write_map(name, &text);
+    char name[MAP_NAME];
+    for (uint32_t i = 2; i < cell->count; i++) {
+        const struct space_node *node = cell->nodes[i];
+        if (node->parent != dir || node->standing == NODE_RETIRED)
+            continue;
+        const char *key = node->path + (dir->parent ? strlen(dir->path) + 1 : 0);
+        if (space_is_volume(node))
+            text_add(&text, "%s -fstype=pactfs,wait=0%s%s :%s/%s\n", key, flags[0] ? "," : "",
+                     flags, cell->name, node->volume.name);
+        else
+            text_add(&text, "%s -fstype=autofs,browse file:%s/%s\n", key, SPACE_MAPS,
+                     map_name(node, name));
+    }
+    bool news = write_map(map_name(dir, name), &text);
     text_free(&text);
     return news;
+}
+
+static void visit(const struct space_node *node, const char *name)
+{
+    char dir[HOME_PATH_MAX], path[HOME_PATH_MAX + 32];
+    space_path(node, PLACE_IN_TREE, dir);
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0)
+        close(fd);
+}
+
+/* Autofs reads a map again when somebody asks for a volume that it has not heard of; it does not
+ * look for the same one twice within a minute. */
+static void announce(const struct space_node *dir)
+{
+    char name[32];
+    snprintf(name, sizeof name, "-%llu/.", (unsigned long long)monotonic_ms());
+    pthread_mutex_unlock(&dir->cell->space->lock);
+    visit(dir, name);
+    pthread_mutex_lock(&dir->cell->space->lock);
+}
+
+/* From the last, so that a map is there before the line that names it. */
+void space_map_cell(struct space_cell *cell)
+{
+    for (uint32_t i = cell->count; i-- > 0 && !cell->space->ending;) {
+        struct space_node *node = cell->nodes[i];
+        if (node->standing == NODE_RETIRED)
+            continue;
+        if (space_is_inner(node))
+            space_note_trouble(node, "it lies inside another volume, which autofs cannot follow");
+        else if (has_map(node) && map_directory(node))
+            announce(node);
+    }
 }
 
 static void map_cells(const struct space *space)
@@ -97,34 +158,24 @@ static void map_cells(const struct space *space)
 /* What is mounted stays, until automount takes it away. */
 static void forget(const struct space *space)
 {
-    char path[128];
-    for (uint32_t i = 0; i < space->cell_count; i++) {
-        snprintf(path, sizeof path, "%s/cell.%s", SPACE_MAPS, space->cells[i].name);
-        unlink(path);
-    }
+    char path[MAP_NAME + sizeof SPACE_MAPS];
+    char name[MAP_NAME];
+    for (const struct space_cell *cell = space->cells; cell < space->cells + space->cell_count;
+         cell++)
+        for (uint32_t i = 0; i < cell->count; i++) {
+            snprintf(path, sizeof path, "%s/%s", SPACE_MAPS, map_name(cell->nodes[i], name));
+            if (has_map(cell->nodes[i]))
+                unlink(path);
+        }
     unlink(SPACE_MAPS "/auto.pactfs");
     tell();
 }
 
 /* Mounts what is to be mounted without being asked for, and keeps it so: automount takes away what
  * nobody has looked at for long. */
-void space_visit(const struct space_cell *cell, const char *volume)
+void space_visit(const struct space_node *node)
 {
-    char path[HOME_PATH_MAX];
-    snprintf(path, sizeof path, "%.*s/%s/%s/.", HOME_PATH_MAX - 256, cell->space->dir, cell->name,
-             volume);
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0)
-        close(fd);
-}
-
-/* Autofs reads a map again when somebody asks for a volume that it has not heard of; it does not
- * look for the same one twice within a minute. */
-void space_read_map(const struct space_cell *cell)
-{
-    char name[32];
-    snprintf(name, sizeof name, "-%llu", (unsigned long long)monotonic_ms());
-    space_visit(cell, name);
+    visit(node, ".");
 }
 
 int space_serve_maps(struct space *space)

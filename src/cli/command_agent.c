@@ -93,7 +93,12 @@ int command_agent(const struct arguments *arguments)
     if (resolve_home(option_value(arguments, "--home"), home, &error) != OK ||
         resolve_path(arguments->words[1], dir, &error) != OK)
         return complain("%s", error.text);
-    if (has_entries(home, "taken") || has_entries(home, UNSENT_FOLDER))
+    const char *uuid = option_value(arguments, "--uuid");
+    if (uuid) {
+        snprintf(options.volume.uuid, sizeof options.volume.uuid, "%s", uuid);
+        options.volume.by_name = true;
+    } else if (has_entries(home, "taken") || has_entries(home, UNSENT_FOLDER)) {
         volume_identify(home, arguments->words[0], &options.volume);
+    }
     return mounting_run(&options);
 }

@@ -1,13 +1,9 @@
 /* SPDX-License-Identifier: MIT
  *
  * command_automount.c: pactfs mount --all, the process that it starts, and their end.
- *
- * The kernel's table of mounts says who serves a name space: its source is pactfs@PID. Any user may
- * mount something that says so, too: see serves().
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <mntent.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -22,12 +18,14 @@
 #include "admin/hint.h"
 #include "admin/mounts.h"
 #include "automount/commands.h"
+#include "automount/points.h"
 #include "automount/space.h"
 #include "cli/cli.h"
 #include "cli/unmount_preview.h"
 #include "core/base/assert.h"
 #include "io/fuse/mount.h"
 #include "io/whole_file.h"
+#include "mount_helper/joined.h"
 #include "node/discovery/homes.h"
 
 #define USUAL_DIR "/pactfs"
@@ -50,26 +48,20 @@ static int add_cell(struct space *space, const struct joined_cell *joined)
     }
     if (space->cell_count == SPACE_CELLS_MAX)
         return complain("a name space has at most %u cells", SPACE_CELLS_MAX);
-    struct space_cell *cell = &space->cells[space->cell_count++];
-    cell->space = space;
-    cell->ino = (uint64_t)space->cell_count << 32;
+    struct space_cell *cell = space_add_cell(space);
     memcpy(cell->uuid, joined->uuid, sizeof cell->uuid);
     memcpy(cell->home, joined->home, sizeof cell->home);
     memcpy(cell->name, joined->name, sizeof cell->name);
     return EXIT_DONE;
 }
 
-static int add_home(const struct arguments *arguments, struct space *space, const char *word)
+static int add_home(struct space *space, const struct cell_home *home)
 {
     struct joined_cell joined = {.name = ""};
-    struct cell_home *home = cell_home_find(arguments, word);
-    if (!home)
-        return EXIT_FAILED;
     memcpy(joined.home, home->path, sizeof joined.home);
     memcpy(joined.uuid, home->file.uuid, sizeof joined.uuid);
     if (!cell_name_plain(home->file.name, joined.name))
         memcpy(joined.name, home->file.name, sizeof joined.name);
-    free(home);
     return add_cell(space, &joined);
 }
 
@@ -94,15 +86,39 @@ static int add_joined(struct space *space)
     return code;
 }
 
-/* Those of each --home, or all. */
+static int add_named(const struct arguments *arguments, struct space *space, const char *word)
+{
+    char plain[RECORD_NAME_MAX];
+    struct store_error error = {""};
+    const bool has_home = option_given(arguments, "--home");
+    struct cell_home *home = has_home ? cell_home_find(arguments, NULL)
+                                      : joined_find(&(struct joined_word){.cell = word}, &error);
+    int code = EXIT_FAILED;
+    if (!home && !has_home)
+        complain("%s", error.text);
+    else if (home && has_home &&
+             !(cell_name_plain(word, plain) && homes_is_cell(&home->file, plain)))
+        complain("the home %s is in the cell '%s', not in '%s'", home->path, home->file.name, word);
+    else if (home)
+        code = add_home(space, home);
+    free(home);
+    return code;
+}
+
+/* That of --cell, those of each --home, or all. */
 static int find_cells(const struct arguments *arguments, struct space *space)
 {
     int code = EXIT_DONE;
+    if (space->one_cell)
+        return add_named(arguments, space, option_value(arguments, "--cell"));
     if (!option_given(arguments, "--home"))
         return add_joined(space);
     for (unsigned i = 0; i < arguments->given_count && code == EXIT_DONE; i++)
-        if (strcmp(arguments->given[i].option->name, "--home") == 0)
-            code = add_home(arguments, space, arguments->given[i].value);
+        if (strcmp(arguments->given[i].option->name, "--home") == 0) {
+            struct cell_home *home = cell_home_find(arguments, arguments->given[i].value);
+            code = home ? add_home(space, home) : EXIT_FAILED;
+            free(home);
+        }
     return code;
 }
 
@@ -111,24 +127,41 @@ static struct space *space_new(const struct arguments *arguments)
     struct space *space = zalloc(sizeof *space);
     pthread_mutex_init(&space->lock, NULL);
     space->allow_other = option_given(arguments, "--allow-other");
+    static_assert(sizeof space->flags == MOUNT_FLAGS_MAX);
     mount_flags_given(arguments, space->flags);
-    space->tree = -1;
+    space->one_cell = option_given(arguments, "--cell");
+    space->tree = space->device = -1;
     return space;
+}
+
+static void space_free(struct space *space)
+{
+    for (struct space_cell *cell = space->cells; cell < space->cells + space->cell_count; cell++) {
+        for (uint32_t i = 0; i < cell->count; i++)
+            free(cell->nodes[i]);
+        free(cell->nodes);
+    }
+    free(space);
 }
 
 /* --- pactfs mount --all --- */
 
-#define NAMES_WORDS (2 * SPACE_CELLS_MAX + 9)
+#define NAMES_WORDS (2 * SPACE_CELLS_MAX + 14)
 
 /* The command line of the process that serves it, ended by NULL. */
 static void process_words(const struct arguments *arguments, const struct space *space,
                           const char *words[NAMES_WORDS])
 {
-    static const char *const passed_on[] = {"--allow-other", "--nosuid", "--nodev", "--noexec",
-                                            "--ino32"};
+    static const char *const passed_on[] = {"--allow-other", "--nosuid",    "--nodev",  "--noexec",
+                                            "--ino32",       "--read-only", "--notify", "--syncfs"};
     unsigned count = 0;
     words[count++] = "names";
-    for (uint32_t i = 0; i < space->cell_count && option_given(arguments, "--home"); i++) {
+    if (space->one_cell) {
+        words[count++] = "--cell";
+        words[count++] = space->cells[0].name;
+    }
+    for (uint32_t i = 0;
+         i < space->cell_count && (space->one_cell || option_given(arguments, "--home")); i++) {
         words[count++] = "--home";
         words[count++] = space->cells[i].home;
     }
@@ -147,7 +180,7 @@ static bool is_mounted_as_asked(const struct space *space, const char *const *wo
 {
     char path[HOME_PATH_MAX + sizeof space->cells[0].name];
     bool same = is_served_by(space->dir, words);
-    for (uint32_t i = 0; i < space->cell_count && same; i++) {
+    for (uint32_t i = 0; i < space->cell_count && same && !space->one_cell; i++) {
         snprintf(path, sizeof path, "%s/%s", space->dir, space->cells[i].name);
         same = access(path, F_OK) == 0;
     }
@@ -184,6 +217,8 @@ static int prepare(const struct arguments *arguments, struct space *space, bool 
     int code = find_cells(arguments, space);
     if (code == EXIT_DONE && resolve_path(word, space->dir, &error) != OK)
         code = complain("%s", error.text);
+    if (code == EXIT_DONE && strlen(space->dir) > HOME_PATH_MAX - 256)
+        code = complain("the path of that directory is too long; choose a shorter one");
     for (uint32_t i = 0; i < space->cell_count && code == EXIT_DONE; i++)
         if (path_inside(space->cells[i].home, space->dir))
             code = complain("the home %s lies inside %s and would be hidden by it",
@@ -214,9 +249,9 @@ static int mount_all(const struct arguments *arguments)
     if (code != EXIT_DONE && made)
         rmdir(space->dir);
     for (uint32_t i = 0; i < space->cell_count && code == EXIT_DONE; i++)
-        printf("the volumes of the cell '%s' are in %s/%s\n", space->cells[i].name, space->dir,
-               space->cells[i].name);
-    free(space);
+        printf("the volumes of the cell '%s' are in %s%s%s\n", space->cells[i].name, space->dir,
+               space->one_cell ? "" : "/", space->one_cell ? "" : space->cells[i].name);
+    space_free(space);
     return code;
 }
 
@@ -250,16 +285,18 @@ int command_names(const struct arguments *arguments)
 {
     struct store_error error = {""};
     const char *ready = option_value(arguments, "--ready-fd");
-    int ready_fd = ready ? ready_descriptor(ready) : -1;
     struct space *space = space_new(arguments);
     bool made;
     prctl(PR_SET_NAME, "pactfs");
+    if (space_inherit(space))
+        return space_serve(space, -1);
+    int ready_fd = ready ? ready_descriptor(ready) : -1;
     int code = find_cells(arguments, space);
     if (code == EXIT_DONE && resolve_path(arguments->words[0], space->dir, &error) != OK)
         code = complain("%s", error.text);
     if (code != EXIT_DONE)
         return code;
-    if (option_given(arguments, "--autofs") && space_has_autofs())
+    if (option_given(arguments, "--autofs") && !space->one_cell && space_has_autofs())
         return space_serve_maps(space);
     if (make_mount_point(space->dir, &made) != EXIT_DONE)
         return EXIT_FAILED;
@@ -270,43 +307,6 @@ int command_names(const struct arguments *arguments)
 }
 
 /* --- pactfs umount --- */
-
-/* A mount, and the process that serves it, if it is a name space; else 0. */
-struct point {
-    char dir[HOME_PATH_MAX];
-    pid_t pid;
-    uid_t user; /* who mounted it, as the kernel knows */
-};
-
-/* PID of pactfs@PID, or 0. */
-static pid_t pid_of(const struct mntent *mount)
-{
-    const char *at = strchr(mount->mnt_fsname, '@');
-    long pid =
-        at && strcmp(mount->mnt_type, "fuse." SPACE_TYPE) == 0 ? strtol(at + 1, NULL, 10) : 0;
-    return pid > 0 && pid <= INT32_MAX ? (pid_t)pid : 0;
-}
-
-/* Those at `dir` and below. */
-static size_t points_below(const char *dir, struct point **out)
-{
-    size_t count = 0;
-    FILE *table = setmntent("/proc/self/mounts", "re");
-    *out = NULL;
-    for (struct mntent *one; table && (one = getmntent(table));) {
-        const char *user = hasmntopt(one, "user_id");
-        if (!path_inside(one->mnt_dir, dir) || strlen(one->mnt_dir) >= HOME_PATH_MAX)
-            continue;
-        *out = allocated(realloc(*out, (count + 1) * sizeof **out));
-        struct point *point = &(*out)[count++];
-        memcpy(point->dir, one->mnt_dir, strlen(one->mnt_dir) + 1);
-        point->pid = user ? pid_of(one) : 0;
-        point->user = user ? (uid_t)strtoul(user + strlen("user_id="), NULL, 10) : 0;
-    }
-    if (table)
-        endmntent(table);
-    return count;
-}
 
 /* One volume of the name space. Sets *incomplete if it was unmounted, but lacks changes. */
 static int unmount_volume(const char *dir, bool force, bool *incomplete)
@@ -324,48 +324,14 @@ static int unmount_volume(const char *dir, bool force, bool *incomplete)
     return code;
 }
 
-/* The name of a process's program, which may have been replaced since. */
-static void program_of(const char *process, char name[HOME_PATH_MAX])
-{
-    char link[64], path[HOME_PATH_MAX];
-    snprintf(link, sizeof link, "/proc/%s/exe", process);
-    ssize_t length = readlink(link, path, sizeof path - 1);
-    path[length > 0 ? length : 0] = 0;
-    char *deleted = strstr(path, " (deleted)"), *slash = strrchr(path, '/');
-    if (deleted)
-        *deleted = 0;
-    snprintf(name, HOME_PATH_MAX, "%s", slash ? slash + 1 : "");
-}
-
-/* Is it really a process of ours that serves the mount? It is of the user who mounted: so nobody
- * has root end the process of another. */
-static bool serves(const struct point *point)
-{
-    char process[24], path[64], ours[HOME_PATH_MAX], its[HOME_PATH_MAX];
-    struct stat owner;
-    size_t length = 0;
-    snprintf(process, sizeof process, "%d", point->pid);
-    snprintf(path, sizeof path, "/proc/%s", process);
-    if (stat(path, &owner) != 0 || owner.st_uid != point->user)
-        return false;
-    program_of("self", ours);
-    program_of(process, its);
-    snprintf(path, sizeof path, "/proc/%s/cmdline", process);
-    char *words = whole_file_read(path, &length);
-    size_t first = words ? strlen(words) + 1 : 0;
-    bool names = words && first < length && strcmp(words + first, "names") == 0;
-    free(words);
-    return names && its[0] && strcmp(ours, its) == 0;
-}
-
 /* Does a process of ours serve `dir`, which start() has given these words? */
 static bool is_served_by(const char *dir, const char *const *words)
 {
     char path[64];
-    struct point *points;
+    struct space_point *points;
     size_t length = 0;
-    const bool ours = points_below(dir, &points) && strcmp(points[0].dir, dir) == 0 &&
-                      points[0].pid && serves(&points[0]);
+    const bool ours = space_points_below(dir, &points) && strcmp(points[0].dir, dir) == 0 &&
+                      points[0].pid && space_serves(&points[0]);
     snprintf(path, sizeof path, "/proc/%d/cmdline", ours ? points[0].pid : 0);
     char *line = ours ? whole_file_read(path, &length) : NULL;
     bool same = line != NULL;
@@ -379,11 +345,11 @@ static bool is_served_by(const char *dir, const char *const *words)
     return same && !*words;
 }
 
-static int end_process(const struct point *point)
+static int end_process(const struct space_point *point)
 {
     const char *dir = point->dir;
     struct pollfd process = {.fd = (int)syscall(SYS_pidfd_open, point->pid, 0), .events = POLLIN};
-    bool ours = process.fd >= 0 && serves(point);
+    bool ours = process.fd >= 0 && space_serves(point);
     bool told = ours && syscall(SYS_pidfd_send_signal, process.fd, SIGTERM, NULL, 0) == 0;
     if (told)
         poll(&process, 1, END_MS);
@@ -399,19 +365,43 @@ static int end_process(const struct point *point)
                            dir, point->pid, shell_word(dir));
 }
 
+/* An inner volume is mounted at a longer path than the one around it. */
+static int by_length(const void *a, const void *b)
+{
+    return (int)strlen(((const struct space_point *)a)->dir) -
+           (int)strlen(((const struct space_point *)b)->dir);
+}
+
+/* The inner volumes, or the others. Unmounting the former changes the table: they are also bound
+ * elsewhere, and a look at such a path would mount them again. */
+static int unmount_volumes(const struct arguments *arguments, const char *dir, bool inner,
+                           bool *incomplete)
+{
+    struct space_point *points;
+    const size_t count = space_points_below(dir, &points);
+    int code = EXIT_DONE;
+    if (count)
+        qsort(points, count, sizeof *points, by_length);
+    for (size_t i = count; i-- > 1 && code == EXIT_DONE;)
+        if (inner == (strstr(points[i].dir + strlen(dir), "/" SPACE_INNER "/") != NULL))
+            code =
+                dry_run(arguments)
+                    ? unmount_preview(arguments, points[i].dir)
+                    : unmount_volume(points[i].dir, option_given(arguments, "--force"), incomplete);
+    free(points);
+    return code;
+}
+
 /* False: there is no name space at `dir`. */
 static bool umount_all(const struct arguments *arguments, const char *dir, int *code)
 {
-    struct point *points;
-    size_t count = points_below(dir, &points);
+    struct space_point *points;
+    size_t count = space_points_below(dir, &points);
     pid_t pid = count && strcmp(points[0].dir, dir) == 0 ? points[0].pid : 0;
     bool incomplete = false;
-    *code = EXIT_DONE;
-    for (size_t i = count; pid && i-- > 1 && *code == EXIT_DONE;)
-        *code =
-            dry_run(arguments)
-                ? unmount_preview(arguments, points[i].dir)
-                : unmount_volume(points[i].dir, option_given(arguments, "--force"), &incomplete);
+    *code = pid ? unmount_volumes(arguments, dir, true, &incomplete) : EXIT_DONE;
+    if (pid && *code == EXIT_DONE)
+        *code = unmount_volumes(arguments, dir, false, &incomplete);
     if (pid && *code == EXIT_DONE)
         *code = dry_run(arguments) ? dry_run_report(arguments, NULL, "unmount %s", dir)
                                    : end_process(&points[0]);
@@ -435,10 +425,20 @@ static bool has_several_homes(const struct arguments *arguments)
 int command_mount_any(const struct arguments *arguments)
 {
     bool all = option_given(arguments, "--all");
-    if (all && (arguments->words[1] || option_given(arguments, "--at") ||
-                option_given(arguments, "--syncfs") || option_given(arguments, "--fstab") ||
-                option_given(arguments, "--create") || option_given(arguments, "--notify"))) {
+    static const char *const of_one[] = {"--at",    "--subdir", "--committed",
+                                         "--fstab", "--create", "--owner"};
+    for (size_t i = 0; all && i < sizeof of_one / sizeof *of_one; i++)
+        if (option_given(arguments, of_one[i])) {
+            complain("%s is for one volume, and cannot be combined with --all", of_one[i]);
+            return EXIT_USAGE;
+        }
+    if (all && arguments->words[1]) {
         complain("--all takes only a directory: pactfs mount --all [DIR]");
+        return EXIT_USAGE;
+    }
+    if (option_given(arguments, "--cell") &&
+        (!all || !arguments->words[0] || has_several_homes(arguments))) {
+        complain("--cell mounts the tree of one cell: pactfs mount --all DIR --cell CELL");
         return EXIT_USAGE;
     }
     if (all && option_given(arguments, "--cache")) {

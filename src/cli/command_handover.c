@@ -12,6 +12,7 @@
 #include "admin/group.h"
 #include "admin/mounts.h"
 #include "admin/resolve.h"
+#include "automount/points.h"
 #include "cli/access/lost_grant.h"
 #include "cli/cli.h"
 #include "core/wire/features.h"
@@ -116,6 +117,48 @@ static void handover(void *ctx, const char *home, const struct mount_entry *entr
     json_decref(before);
 }
 
+/* Trees come before their volumes, or they could start another one with the old program. With a
+ * `home`, only those that show it. */
+static void handover_trees(struct handing *handing, const char *home)
+{
+    struct space_point *points;
+    const size_t count = space_points_below(NULL, &points);
+    for (const struct space_point *point = points; point < points + count; point++)
+        if (point->pid && (geteuid() == 0 || point->user == geteuid()) && space_serves(point) &&
+            space_upgrade(handing->arguments, point, handing->program, home) != EXIT_DONE)
+            handing->code = EXIT_FAILED;
+    free(points);
+}
+
+struct in_tree {
+    struct handing *handing;
+    const char *dir;
+};
+
+static void handover_if_inside(void *ctx, const char *home, const struct mount_entry *entry)
+{
+    const struct in_tree *tree = ctx;
+    if (path_inside(entry->dir, tree->dir))
+        handover(tree->handing, home, entry);
+}
+
+/* With its volumes. False: the word names no tree. */
+static bool handover_tree(struct handing *handing, const char *word)
+{
+    char dir[HOME_PATH_MAX];
+    struct store_error error;
+    struct space_point *points = NULL;
+    const bool is_tree = resolve_path(word, dir, &error) == OK &&
+                         space_points_below(dir, &points) && strcmp(points[0].dir, dir) == 0 &&
+                         points[0].pid && space_serves(&points[0]);
+    if (is_tree) {
+        handing->code = space_upgrade(handing->arguments, &points[0], handing->program, NULL);
+        mounts_everywhere(handover_if_inside, &(struct in_tree){handing, dir});
+    }
+    free(points);
+    return is_tree;
+}
+
 static void handover_named(struct handing *handing, const char *word)
 {
     const unsigned flags = RESOLVE_PATH_FIRST | RESOLVE_OFFLINE;
@@ -153,10 +196,12 @@ static void handover_if_mounted(void *ctx, const struct mount_entry *entry)
 static void handover_home(struct handing *handing)
 {
     struct cell_home *home = cell_home_find(handing->arguments, NULL);
-    if (home)
+    if (home) {
+        handover_trees(handing, home->path);
         mounts_each(home->path, handover_if_mounted, &(struct of_home){handing, home->path});
-    else
+    } else {
         handing->code = EXIT_FAILED;
+    }
     free(home);
 }
 
@@ -171,12 +216,14 @@ int command_handover(const struct arguments *arguments)
     if (!group_self(handing.program, sizeof handing.program))
         return complain("cannot find this program's file: /proc is not mounted");
     handing.seen = json_object();
-    if (all && option_given(arguments, "--home"))
+    if (all && option_given(arguments, "--home")) {
         handover_home(&handing);
-    else if (all)
+    } else if (all) {
+        handover_trees(&handing, NULL);
         mounts_everywhere(handover, &handing);
-    else
+    } else if (!handover_tree(&handing, arguments->words[0])) {
         handover_named(&handing, arguments->words[0]);
+    }
     json_decref(handing.seen);
     return handing.code;
 }

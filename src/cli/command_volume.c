@@ -20,6 +20,7 @@
 #include "cli/taken.h"
 #include "cli/volume.h"
 #include "cli/volume_root.h"
+#include "cli/volume_tree.h"
 #include "core/base/saved.h"
 #include "core/cell/advice.h"
 #include "core/contract/keys.h"
@@ -43,6 +44,7 @@ struct volume_wish {
     const char *const *nodes; /* ended by NULL; or NULL: the cell chooses */
     const char *selector;     /* of nodes by labels, in place of `nodes`; or NULL */
     const char *owner;        /* of its root directory; NULL: the caller */
+    const char *path;         /* in the tree; or NULL */
     bool json;
 };
 
@@ -180,6 +182,8 @@ static int wished_contract(const struct volume_wish *wish, char text[CONTRACT_PR
         code = check_one_node(wish);
     if (code == EXIT_DONE)
         code = volume_wished(wish->contract, whole, &contract);
+    if (code == EXIT_DONE && wish->path)
+        code = volume_tree_enter(wish->path, wish->words, &contract);
     if (code != EXIT_DONE)
         return code;
     if (!contract_traits(&contract)->replicated)
@@ -269,6 +273,8 @@ static void print_created(const json_t *answer, const struct volume_wish *wish, 
     print_lone_registry(answer_text(answer, "registry_only_on"), &contract);
     if (there + missing < contract.replicas)
         say_hint("\n  watch the other replicas join: pactfs volume show %s --watch", wish->name);
+    if (wish->path)
+        say_hint("\n  its path:    %s      # in the tree of pactfs mount --all", wish->path);
     say_hint("\n"
              "  mount it:    pactfs mount %s%s DIR      # on any machine of the cell\n"
              "  guarantees:  pactfs explain %s\n",
@@ -288,6 +294,8 @@ static json_t *ask_create(const struct cell_home *home, const struct volume_wish
 {
     json_t *request = json_pack("{s:s, s:s, s:s}", "request", "volume-create", "name", wish->name,
                                 "contract", text);
+    if (wish->path)
+        json_object_set_new(request, "path", json_string(wish->path));
     if (wish->nodes || wish->selector) {
         json_t *numbers = wish->selector ? labels_on(home, wish->selector)
                                          : volume_node_numbers(home, wish->nodes);
@@ -360,6 +368,9 @@ static void add_differences(struct text *out, const json_t *volume, const struct
         add_key(out, "preset", contract_preset_name(found.preset));
     else
         contract_each_change(&wished, &found, add_key, out);
+    if (wish->path && answer_text(volume, "path")[0] &&
+        strcmp(wish->path, answer_text(volume, "path")) != 0)
+        text_add(out, "; the path %s", answer_text(volume, "path"));
     if (!is_placed_as_wished(volume, wish))
         text_add(out, "; a placement that differs from --on");
     if (json_get_true(volume, "elsewhere") || strcmp(role, "standby") == 0)
@@ -387,6 +398,8 @@ static int accept_existing(const struct cell_home *home, const struct volume_wis
         code = volume_check_root_owner(home->path, wish->name, wish->owner);
     if (code == EXIT_DONE)
         code = volume_check_owner(home->path, wish->name, text, volume);
+    if (code == EXIT_DONE && wish->path) /* an earlier attempt may have failed there */
+        code = volume_tree_follow(home, answer_text(volume, "uuid"), volume);
     json_object_set_new(volume, "existed", json_true());
     if (code == EXIT_DONE && wish->json)
         print_json(json_incref(volume));
@@ -401,6 +414,8 @@ static int create(const struct cell_home *home, const struct volume_wish *wish)
     if (!record_name_sound(wish->name))
         return refuse_name(wish->name);
     int code = wished_contract(wish, text);
+    if (code == EXIT_DONE && wish->path)
+        code = volume_tree_check(home, "", wish->path);
     if (code != EXIT_DONE)
         return code;
     json_t *answer = ask_create(home, wish, text);
@@ -410,13 +425,16 @@ static int create(const struct cell_home *home, const struct volume_wish *wish)
         json_decref(answer);
         return accept_existing(home, wish, text);
     }
-    if (answer_ok(answer))
-        json_object_set_new(answer, "existed", json_false());
-    if (wish->json || !answer_ok(answer))
+    if (!answer_ok(answer))
         return print_answer(answer);
-    print_created(answer, wish, text);
+    json_object_set_new(answer, "existed", json_false());
+    code = volume_tree_follow(home, answer_text(answer, "uuid"), answer);
+    if (code == EXIT_DONE && wish->json)
+        print_json(json_incref(answer));
+    else if (code == EXIT_DONE)
+        print_created(answer, wish, text);
     json_decref(answer);
-    return EXIT_DONE;
+    return code;
 }
 
 char *volume_split_on(const struct arguments *arguments, const char *nodes[GROUP_MAX + 1])
@@ -439,6 +457,7 @@ static struct volume_wish wish_of(const struct arguments *arguments, const char 
                                 .nodes = nodes[0] && !labels_is_selector(on) ? nodes : NULL,
                                 .selector = labels_is_selector(on) ? on : NULL,
                                 .owner = option_value(arguments, "--owner"),
+                                .path = option_value(arguments, "--path"),
                                 .json = option_given(arguments, "--json")};
 }
 
@@ -612,11 +631,16 @@ int volume_rename(const struct arguments *arguments, const struct cell_home *hom
     if (answer_ok(answer) && trust_rename(&(struct trust){.home = home->path, .name = name},
                                           answer_text(answer, "uuid"), &error) != OK)
         complain("%s", error.text);
+    if (volume_tree_follow(home, answer_text(answer, "uuid"), answer) != EXIT_DONE) {
+        json_decref(answer);
+        return EXIT_FAILED;
+    }
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     printf("volume '%s' is now '%s'. Its mounts keep running; change the name in /etc/fstab and in "
            "scripts\n",
            was, name);
+    volume_tree_print(answer);
     json_decref(answer);
     return EXIT_DONE;
 }

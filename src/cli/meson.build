@@ -87,6 +87,7 @@ cli_sources += files(
   'volume_evict.c',
   'volume_rescue.c',
   'volume_root.c',
+  'volume_tree.c',
   'volume_usage.c',
   'volume_set.c',
   'relay/earlier.c',

@@ -13,6 +13,7 @@
 #include "admin/hint.h"
 #include "admin/resolve.h"
 #include "cli/volume.h"
+#include "cli/volume_tree.h"
 #include "io/json.h"
 #include "node/mount/time_text.h"
 
@@ -76,6 +77,10 @@ int volume_delete(const struct arguments *arguments, const struct cell_home *hom
     json_t *answer = cell_ask(home, dry_run_request(arguments, request), CHANGE_MS);
     if (dry_run(arguments))
         return dry_run_report(arguments, answer, "delete '%s', and erase it a day later", name);
+    if (volume_tree_follow(home, id.uuid, answer) != EXIT_DONE) {
+        json_decref(answer);
+        return EXIT_FAILED;
+    }
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     const uint64_t end = answer_number(answer, "until");
@@ -89,6 +94,10 @@ int volume_restore(const struct arguments *arguments, const struct cell_home *ho
 {
     const char *name = arguments->words[0];
     json_t *answer = cell_ask(home, cell_request("volume-restore", "volume", name), CHANGE_MS);
+    if (volume_tree_follow(home, answer_text(answer, "uuid"), answer) != EXIT_DONE) {
+        json_decref(answer);
+        return EXIT_FAILED;
+    }
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     const char *now = answer_text(answer, "name");
@@ -99,6 +108,7 @@ int volume_restore(const struct arguments *arguments, const struct cell_home *ho
         printf("volume '%s' is restored, as '%s'\n", name, now);
     else
         printf("volume '%s' is restored\n", name);
+    volume_tree_print(answer);
     json_decref(answer);
     return EXIT_DONE;
 }

@@ -326,6 +326,8 @@ void volume_print(const json_t *answer)
     printf("volume    %s (%s)\n", volume->name, volume->uuid);
     if (volume->deleted.n)
         say_hint("deleted   restore it with: pactfs volume restore %s\n", volume->name);
+    if (or_empty(volume->path)[0])
+        printf("path      %s\n", volume->path);
     print_contract(volume);
     print_labels(answer);
     if (or_empty(volume->trouble)[0])
@@ -464,12 +466,25 @@ static void add_size(struct table *table, const struct volume_report *volume,
         table_cell(table, "%s", known ? live : "");
 }
 
+/* Has any volume another path than its name? */
+static bool has_paths(const json_t *volumes)
+{
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        const json_t *row = json_array_get(volumes, i);
+        if (answer_text(row, "path")[0] &&
+            strcmp(answer_text(row, "path"), answer_text(row, "name")) != 0)
+            return true;
+    }
+    return false;
+}
+
 void volume_print_list(const json_t *volumes)
 {
-    static const char *const heads[] = {"NAME",     "REPLICAS", "SIZE",  "PRIMARY",
-                                        "CONTRACT", "STATE",    "LABELS"};
-    bool labelled = labels_any(volumes);
-    struct table table = {.columns = labelled ? 7 : 6};
+    const bool labelled = labels_any(volumes), placed = has_paths(volumes);
+    const char *const heads[] = {
+        "NAME",  "REPLICAS", "SIZE", "PRIMARY", "CONTRACT", "STATE", placed ? "PATH" : "LABELS",
+        "LABELS"};
+    struct table table = {.columns = 6u + placed + labelled};
     struct text labels = {0};
     for (size_t i = 0; i < json_array_size(volumes); i++) {
         LOCAL_ARENA(arena);
@@ -495,6 +510,8 @@ void volume_print_list(const json_t *volumes)
             table_cell(&table, "%s", "");
         table_cell(&table, "%s", known ? contract_name(&c) : "newer");
         table_cell(&table, "%s", or_empty(volume->health_text));
+        if (placed)
+            table_cell(&table, "%s", or_empty(volume->path));
         if (labelled)
             table_cell(&table, "%s", labels_text(json_array_get(volumes, i), &labels));
     }

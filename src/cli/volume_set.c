@@ -18,6 +18,7 @@
 #include "cli/lagging.h"
 #include "cli/volume.h"
 #include "cli/volume_replace.h"
+#include "cli/volume_tree.h"
 #include "core/cell/advice.h"
 #include "core/contract/effects.h"
 #include "core/contract/pages.h"
@@ -33,6 +34,7 @@ struct change {
     const struct cell_home *home;
     const json_t *volume;
     const char *name;
+    const char *path; /* of --path, or NULL */
     struct contract before, after;
 };
 
@@ -99,6 +101,8 @@ static int compose(struct change *c)
     int code = keep_scheme(&c->before, words);
     if (code == EXIT_DONE)
         code = volume_compose(NULL, bytes_from(text), words, false, &c->after);
+    if (code == EXIT_DONE && c->path)
+        code = volume_tree_enter(c->path, words, &c->after);
     if (code == EXIT_DONE && contract_change_legal(&c->before, &c->after, &fault) != OK)
         code = complain("%s", fault.text);
     return code;
@@ -187,8 +191,17 @@ static void add_lagging(const struct change *c, json_t *answer)
         lagging_clients(c->home, answer_text(c->volume, "uuid"), &c->after, FOLLOW_MS));
 }
 
+static bool sets_only_path(const struct change *c)
+{
+    return c->arguments->word_count == 1 && !option_given(c->arguments, "--on");
+}
+
 static void print_changed(const struct change *c, const json_t *answer, const struct text *costs)
 {
+    if (c->path)
+        printf("volume '%s' has the path %s\n", c->name, c->path);
+    if (sets_only_path(c))
+        return;
     say_hint("the contract of '%s' is changed; pactfs volume show %s shows the replicas' "
              "progress\n",
              c->name, c->name);
@@ -202,6 +215,14 @@ static void print_changed(const struct change *c, const json_t *answer, const st
         complain("warning: %s", json_string_value(json_array_get(lagging, i)));
 }
 
+/* With --path also if the path stays: that repairs its mount points. */
+static int follow_path(const struct change *c, const json_t *answer)
+{
+    if (!c->path && strcmp(answer_text(answer, "path"), answer_text(answer, "old_path")) == 0)
+        return EXIT_DONE;
+    return volume_tree_follow(c->home, answer_text(c->volume, "uuid"), answer);
+}
+
 /* Consumes `answer`. */
 static int report(const struct change *c, json_t *answer)
 {
@@ -211,12 +232,19 @@ static int report(const struct change *c, json_t *answer)
     add_costs(&costs, answer, c);
     if (answer_ok(answer) && !dry_run(arguments))
         add_lagging(c, answer);
-    if (dry_run(arguments)) {
+    if (dry_run(arguments) && sets_only_path(c)) {
+        code = dry_run_report(arguments, json_incref(answer), "give '%s' the path %s", c->name,
+                              c->path);
+    } else if (dry_run(arguments)) {
+        if (c->path)
+            text_add(&costs, "; give it the path %s", c->path);
         code = dry_run_report(
             arguments, json_incref(answer), "change the contract of '%s'%s%s", c->name,
             text_string(&costs),
             option_given(arguments, "--on") ? "; move replicas to the chosen nodes" : "");
         costs_print(answer);
+    } else if (follow_path(c, answer) != EXIT_DONE) {
+        code = EXIT_FAILED;
     } else if (option_given(arguments, "--json") || !answer_ok(answer)) {
         if (answer_ok(answer) && costs.len)
             complain("warning: this will %s", costs.data + strlen("; "));
@@ -259,6 +287,8 @@ static int send_change(const struct change *c)
     json_t *request = json_pack("{s:s, s:s, s:s, s:s}", "request", "volume-set", "volume",
                                 answer_text(c->volume, "uuid"), "contract", text, "was",
                                 answer_text(c->volume, "contract"));
+    if (c->path)
+        json_object_set_new(request, "path", json_string(c->path));
     if (!add_on(c->arguments, c->home, request) || !confirm(c, request)) {
         json_decref(request);
         return EXIT_FAILED;
@@ -269,6 +299,8 @@ static int send_change(const struct change *c)
 static int replace(const struct arguments *arguments, const struct cell_home *home,
                    const json_t *volume)
 {
+    if (option_given(arguments, "--path"))
+        return complain("for this volume, give --on and --path in separate commands");
     if (labels_is_selector(option_value(arguments, "--on")))
         return complain("the owner replaces this volume's replicas one at a time, so labels cannot "
                         "move them; name the nodes: --on NODE,NODE...");
@@ -282,8 +314,10 @@ static int replace(const struct arguments *arguments, const struct cell_home *ho
 
 int volume_set(const struct arguments *arguments, const struct cell_home *home)
 {
-    if (arguments->word_count == 1 && !option_given(arguments, "--on")) {
-        complain("something is missing: pactfs volume set VOLUME KEY=VALUE..., or --on NODES");
+    const char *path = option_value(arguments, "--path");
+    if (arguments->word_count == 1 && !option_given(arguments, "--on") && !path) {
+        complain("something is missing: pactfs volume set VOLUME KEY=VALUE..., or --on NODES, or "
+                 "--path PATH");
         return EXIT_USAGE;
     }
     json_auto_t *volume =
@@ -291,13 +325,16 @@ int volume_set(const struct arguments *arguments, const struct cell_home *home)
     struct change change = {.arguments = arguments,
                             .home = home,
                             .volume = volume,
-                            .name = answer_text(volume, "name")};
+                            .name = answer_text(volume, "name"),
+                            .path = path};
     if (!answer_ok(volume))
         return complain_answer(volume);
     if (!volume_contract(volume, &change.before))
         return complain("the volume's contract was written by a newer version of PactFS; upgrade "
                         "this machine to change it");
-    const int code = compose(&change);
+    int code = compose(&change);
+    if (code == EXIT_DONE && path)
+        code = volume_tree_check(home, answer_text(volume, "uuid"), path);
     if (code != EXIT_DONE)
         return code;
     return contract_traits(&change.before)->byzantine && option_given(arguments, "--on")

@@ -8,3 +8,5 @@ test('docs_textbook', python, suite: 'cell', args: [files('textbook_test.py'), m
   depends: pactfs, env: {'PACTFS': pactfs.full_path()}, timeout: 300)
 test('docs_operate', python, suite: 'cell', args: files('operate_test.py'),
   depends: pactfs, env: {'PACTFS': pactfs.full_path()}, timeout: 600)
+test('docs_lab', python, suite: 'cell', args: files('lab_test.py'),
+  depends: pactfs, env: {'PACTFS': pactfs.full_path()}, timeout: 300)

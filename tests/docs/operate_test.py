@@ -20,7 +20,7 @@ from harness.processes import free_port
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 ELSEWHERE = {'deploy': 'tests/bundle/distributions_test.py', 'one-server': 'tests/docs/tutorial_test.py', 'recovery': 'tests/recovery/guide_test.py',
-             'standby': 'tests/cell/standby_test.py'}
+             'standby': 'tests/cell/standby_test.py', 'lab': 'tests/docs/lab_test.py'}
 DATA = b'The only copy of this file.\n'
 
 

@@ -35,11 +35,13 @@ const struct verb mount_commands[] = {
          FLAG("--fstab", NULL, "also mount it at every boot, by a line in /etc/fstab"),
          FLAG("--create", NULL, "first create the volume if it is missing; also takes --owner"),
          HIDDEN("--owner", "USER[:GROUP]"),
-         FLAG("--all", NULL, "all with mount = auto or boot, at DIR/CELL/NAME (default: /pactfs)"),
-         ALLOW_OTHER, MOUNT_FLAGS, SEVERAL_HOMES),
+         FLAG("--all", NULL, "all with mount = auto or boot, at DIR/CELL/PATH (default: /pactfs)"),
+         FLAG("--cell", "CELL", "with --all: only this cell's volumes, at DIR/PATH"), ALLOW_OTHER,
+         MOUNT_FLAGS, SEVERAL_HOMES),
      .examples = "pactfs mount work ~/work\n"
                  "pactfs mount lab/work ~/then --at '2h ago'\n"
-                 "pactfs mount work /srv/work --fstab",
+                 "pactfs mount work /srv/work --fstab\n"
+                 "pactfs mount --all /lab --cell lab",
      .run = command_mount_any},
     {.name = "umount unmount",
      .words = "[MOUNT|HOME]",
@@ -56,7 +58,8 @@ const struct verb mount_commands[] = {
     {.name = "handover",
      .words = "[MOUNT]",
      .summary = "upgrade a mount to this version of pactfs, without unmounting",
-     .text = "It restarts the process that serves a mount of a cell's volume. Open files and locks "
+     .text = "It restarts the process that serves a mount of a cell's volume, or a tree of mount "
+             "--all. Open files and locks "
              "stay, and calls only wait. If the new process fails, the earlier program takes over "
              "again.\n"
              "Exit code 3: nothing is mounted there.",
@@ -73,16 +76,19 @@ const struct verb mount_commands[] = {
      .words = "VOLUME DIR",
      .text = "The process that serves a mount of a cell's volume. pactfs mount and mount.pactfs "
              "start it.",
-     .flags = FLAGS(
-         READY_FD, HIDDEN("--at", "TIME"), HIDDEN("--state", "N"), HIDDEN("--snapshot", "NAME"),
-         HIDDEN("--committed", NULL), HIDDEN("--source", "TEXT"), HIDDEN("--flags", "FLAG,..."),
-         HIDDEN("--subdir", "PATH"), HIDDEN("--wait", "SECONDS"), ALLOW_OTHER, LOG_LEVEL, LOG_SLOW),
+     .flags = FLAGS(READY_FD, HIDDEN("--at", "TIME"), HIDDEN("--state", "N"),
+                    HIDDEN("--snapshot", "NAME"), HIDDEN("--committed", NULL),
+                    HIDDEN("--source", "TEXT"), HIDDEN("--flags", "FLAG,..."),
+                    HIDDEN("--subdir", "PATH"), HIDDEN("--wait", "SECONDS"),
+                    HIDDEN("--uuid", "UUID"), ALLOW_OTHER, LOG_LEVEL, LOG_SLOW),
      .run = command_agent},
     {.name = "names",
      .words = "DIR",
      .text = "The process that pactfs mount --all starts. With --autofs it keeps the maps of "
              "autofs instead.",
-     .flags = FLAGS(READY_FD, HIDDEN("--autofs", NULL), ALLOW_OTHER, MOUNT_FLAGS, SEVERAL_HOMES),
+     .flags = FLAGS(READY_FD, HIDDEN("--autofs", NULL), HIDDEN("--cell", "CELL"),
+                    HIDDEN("--read-only", NULL), HIDDEN("--notify", NULL), HIDDEN("--syncfs", NULL),
+                    ALLOW_OTHER, MOUNT_FLAGS, SEVERAL_HOMES),
      .run = command_names},
     {.name = NULL},
 };

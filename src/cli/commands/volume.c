@@ -11,7 +11,8 @@
 #include "cli/volume_set.h"
 #include "cli/volume_usage.h"
 
-#define KEYS_TEXT "pactfs contract list shows the presets and keys."
+#define PATH_IN_TREE FLAG("--path", "PATH", "its place in the tree of mount --all, as in home/ann")
+#define KEYS_TEXT    "pactfs contract list shows the presets and keys."
 
 static const struct verb verbs[] = {
     {.name = "list",
@@ -43,9 +44,11 @@ static const struct verb verbs[] = {
                     "a preset (default: strong), or a file of KEY = VALUE lines"),
                FLAG("--on", "NODES|SELECTOR",
                     "pin the replicas to these nodes, as in alpha,beta or rack=b"),
-               FLAG("--owner", "USER[:GROUP]", "the owner of its root directory (default: you)")),
+               FLAG("--owner", "USER[:GROUP]", "the owner of its root directory (default: you)"),
+               PATH_IN_TREE),
      .examples = "pactfs volume create work\n"
                  "pactfs volume create scratch replicas=2 failover=1s\n"
+                 "pactfs volume create home.ann --path home/ann --owner ann\n"
                  "pactfs volume create archive --contract ./archive.contract --on alpha,beta",
      .in_cell = volume_create,
      .most_words = 1 + CONTRACT_WORDS_MAX},
@@ -65,13 +68,14 @@ static const struct verb verbs[] = {
      .run = command_import},
     {.name = "set",
      .words = "VOLUME [KEY=VALUE]...",
-     .summary = "change a volume's contract, or the nodes of its replicas",
+     .summary = "change a volume's contract, its path, or the nodes of its replicas",
      .text = KEYS_TEXT
      " With the preset bft, --on replaces one replica at a time, and needs the owner's key.",
      .flags = FLAGS(FLAG("--on", "NODES|SELECTOR|any",
                          "move the replicas to these nodes; any lets the cell place them"),
-                    YES, DRY_RUN),
+                    PATH_IN_TREE, YES, DRY_RUN),
      .examples = "pactfs volume set work replicas=5\n"
+                 "pactfs volume set apollo --path proj/apollo\n"
                  "pactfs volume set work --on alpha,beta,delta",
      .asks = "deletes versions, snapshots or replicas",
      .on_volume = volume_set,

@@ -4,6 +4,7 @@
  */
 #include "core/base/mark.h"
 #include "core/cell/command_private.h"
+#include "core/cell/paths.h"
 #include "core/cell/transfer.h"
 
 static enum transfer_intent intent_of(enum command_kind kind)
@@ -50,7 +51,9 @@ static enum err with_volume(struct cell_command *command, volume_apply *apply)
     if (verdict == TRANSFER_HAS_STANDBY)
         return transfer_has_standby(&t, &command->why);
     command->record = volume->record;
-    const enum err err = apply(command, volume);
+    enum err err = apply(command, volume);
+    if (err == OK)
+        err = paths_apply(command, volume);
     return err == OK && migration_stands_by(&t.out) ? check_standby(command, &t) : err;
 }
 

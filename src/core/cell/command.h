@@ -19,12 +19,13 @@
 #ifndef PACTFS_CORE_CELL_COMMAND_H
 #define PACTFS_CORE_CELL_COMMAND_H
 
+#include "core/base/volume_path.h"
 #include "core/cell/edit.h"
 
 /* In brackets: the fields of struct cell_command that it takes. */
 enum command_kind {
-    COMMAND_CREATE,       /* [name, identity, contract, on or selector, charter] */
-    COMMAND_SET,          /* [uuid, contract, was, replaces_on, on or selector] */
+    COMMAND_CREATE,       /* [name, identity, contract, on or selector, charter, path] */
+    COMMAND_SET,          /* [uuid, contract, was, replaces_on, on or selector, path] */
     COMMAND_RENAME,       /* [uuid, name] */
     COMMAND_DELETE,       /* [uuid] */
     COMMAND_RESTORE,      /* [uuid, name or ""] */
@@ -48,6 +49,7 @@ struct cell_command {
     bool replaces_on;
     struct placement_on on;
     const char *selector; /* that `on` shall stand for, or NULL */
+    const char *path;     /* in the tree (paths.h); NULL: as before */
     struct bytes charter;
     uint32_t root_uid, root_gid; /* of COMMAND_CREATE */
     struct replica_move move;
@@ -59,6 +61,7 @@ struct cell_command {
     struct store_error why;      /* of a refusal; "": the registry's error stands alone */
     struct record_volume record; /* as written; its contract and charter have ended with the edit */
     char old_name[RECORD_NAME_MAX];
+    char old_path[VOLUME_PATH_MAX], new_path[VOLUME_PATH_MAX]; /* "": not in the tree */
     uint32_t missing; /* replicas for which the cell has no node */
     bool pinned;      /* to certain nodes */
     struct {

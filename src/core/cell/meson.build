@@ -44,6 +44,7 @@ core_sources += files(
   'keys.c',
   'log_return.c',
   'members.c',
+  'paths.c',
   'places.c',
   'plane.c',
   'presence.c',

@@ -45,6 +45,9 @@ static void purge(struct edit *edit, const struct cell_volume *volume, bool requ
         edit_delete(edit, record_key_uuid(key, "view", uuid));
     edit_delete(edit, record_key_uuid(key, "on", uuid));
     edit_delete(edit, record_key_uuid(key, "chosen", uuid));
+    if (catalog_key(&edit->plane->catalog, record_key_uuid(key, "path", uuid))->revision &&
+        !view_is_away(&volume->view)) /* VP3 of paths.h */
+        edit_delete(edit, key);
     if (catalog_key(&edit->plane->catalog, record_key_uuid(key, "backup", uuid))->revision)
         edit_delete(edit, key);
     (void)snprintf(note, sizeof note, "%lld",

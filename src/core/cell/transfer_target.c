@@ -6,6 +6,7 @@
 #include "core/base/mark.h"
 #include "core/cell/admit.h"
 #include "core/cell/contact.h"
+#include "core/cell/paths.h"
 #include "core/cell/transfer.h"
 
 /* --- MN6 --- */
@@ -66,7 +67,13 @@ static enum err check_offer(struct transfer_command *command, struct placement_o
                                         .needs_all_replicas = true};
     INVARIANT(command->kind == TRANSFER_ADMIT && !migration_refuses(&offer->contract));
     enum err err = check_history(&plane->catalog, &offer->volume, &command->why);
-    return err == OK ? admit_volume(plane, &applicant, replicas, &command->why) : err;
+    if (err == OK)
+        err = admit_volume(plane, &applicant, replicas, &command->why);
+    if (err != OK || offer->contract.mount == MOUNT_EXPLICIT)
+        return err;
+    return paths_may_take(&plane->catalog,
+                          paths_stored(&plane->catalog, applicant.uuid, applicant.name),
+                          applicant.uuid, &command->why);
 }
 
 enum err transfer_plan(struct transfer_command *command)

@@ -8,6 +8,7 @@
 #include "core/cell/advice.h"
 #include "core/cell/command_private.h"
 #include "core/cell/growth.h"
+#include "core/cell/paths.h"
 #include "core/cell/presence.h"
 #include "core/cell/purge.h"
 #include "core/cell/selection.h"
@@ -111,7 +112,7 @@ enum err apply_create(struct cell_command *command)
     take_name(command);
     if (command->on.count) /* beside the record, which older nodes would write without it */
         selection_put(&command->edit, command->identity.uuid, &command->on, command->selector);
-    return OK;
+    return paths_apply(command, NULL);
 }
 
 /* --- set --- */

@@ -38,6 +38,7 @@ enum inode_flag {
     INODE_SEALED = 4,     /* its contents never change again: S1 of setattr.c */
     INODE_STRAY = 8,      /* it had names below several limits: it counts for one: Q1 of quota.h */
     INODE_SNAPSHOTS_AT_ROOT = 16, /* of the root: FS_SNAPSHOTS_SETTING is "root" */
+    INODE_MOUNT_POINT = 32,       /* of a directory: mount_point.h */
 };
 
 /* The last version that somebody has made of a file by closing it: closed.h. */

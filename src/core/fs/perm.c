@@ -37,6 +37,8 @@ enum err perm_evaluate(const struct fs_cred *cred, const struct inode *inode, ui
 
 enum err perm_check(const struct fs_call *call, const struct inode *inode, uint32_t mask)
 {
+    if ((mask & PERM_W) && (inode->flags & INODE_MOUNT_POINT)) /* MP2 of mount_point.h */
+        return ERR_PERM;
     return call->op->cred.checked ? OK : perm_evaluate(&call->op->cred, inode, mask);
 }
 
@@ -58,6 +60,8 @@ enum err perm_remove(const struct fs_call *call, const struct inode *dir,
     enum err err = perm_check(call, dir, PERM_W | PERM_X);
     if (err != OK)
         return err;
+    if (victim->flags & INODE_MOUNT_POINT) /* MP2 of mount_point.h */
+        return ERR_PERM;
     if (!(dir->mode & FS_SVTX) || cred->checked || cred->uid == 0)
         return OK;
     return cred->uid == dir->uid || cred->uid == victim->uid ? OK : ERR_PERM;

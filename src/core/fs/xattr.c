@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "core/fs/acl.h"
+#include "core/fs/mount_point.h"
 #include "core/fs/perm.h"
 #include "core/fs/quota.h"
 #include "core/fs/snapshots.h"
@@ -197,6 +198,8 @@ enum err fs_setxattr(struct fs_call *call)
         return ERR_XATTR_TOO_BIG;
     if (fs_snapshots_is_setting(op->name))
         return fs_snapshots_set_setting(call);
+    if (mount_point_is_attribute(op->name))
+        return mount_point_mark(call, true);
     if (quota_is_attribute(op->name))
         return quota_set(call);
     if (op->cred.restricted && xattr_is_capability(op->name))
@@ -229,6 +232,8 @@ enum err fs_getxattr(struct fs_call *call)
     enum space space;
     if (fs_snapshots_is_setting(call->op->name))
         return fs_snapshots_get_setting(call);
+    if (mount_point_is_attribute(call->op->name))
+        return mount_point_get(call);
     if (quota_is_attribute(call->op->name))
         return quota_get(call);
     enum err err = begin(call, false, &inode, &space);
@@ -252,6 +257,8 @@ enum err fs_removexattr(struct fs_call *call)
     struct xattr_bucket bucket;
     struct xattr *x;
     enum space space;
+    if (mount_point_is_attribute(call->op->name))
+        return mount_point_mark(call, false);
     if (quota_is_attribute(call->op->name))
         return quota_remove(call);
     enum err err = begin(call, true, &inode, &space);

@@ -10,6 +10,7 @@
  *     volume/UUID             a volume: name, contract, replicas, identity of its store
  *     view/UUID               its current view
  *     on/UUID                 the nodes that shall have its copies, when somebody named them: "1,4"
+ *     path/UUID               its path in the cell's tree (core/cell/paths.h)
  *     label/...               labels of volumes and nodes, and placement by them
  *     access/...              restricted clients and their grants (node/cell/access/access.h)
  *     ring/...                the cell's membership in a ring of cells

@@ -41,6 +41,7 @@ enum wire_scope {
     X(COPIED_VERSIONS, 7, PEER, "omits old versions from a state transfer")            \
     X(BUDGETED_BATCHES, 7, REPLICAS, "executes the requests of PBFT without a budget") \
     X(BOUND_LEASES, 7, CELL, "refuses the changes that a bound client writes back")    \
+    X(PATHS, 7, CELL, "does not know the paths of volumes")                            \
     X(NEXT, WIRE_CURRENT + 1, CELL, "is not the build that tests upgrades")
 
 enum wire_feature {

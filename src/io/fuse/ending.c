@@ -33,6 +33,7 @@
 
 #include "core/base/assert.h"
 #include "io/fuse/private.h"
+#include "io/fuse/triggers.h"
 #include "io/fuse/users.h"
 #include "io/os/mountinfo.h"
 #include "io/os/process.h"
@@ -209,6 +210,7 @@ static int unmount_patiently(struct mount *mount)
     int error = unmount_plainly(mount);
     for (unsigned i = 0; i < TRIES && error == EBUSY && !look_for_users(mount); i++) {
         nanosleep(&moment, NULL);
+        triggers_remove(mount->major, mount->minor);
         error = unmount_plainly(mount);
     }
     return error;

@@ -20,6 +20,7 @@
 
 #include "io/fuse/mounted.h"
 #include "io/fuse/private.h"
+#include "io/fuse/triggers.h"
 #include "io/os/mountinfo.h"
 #include "io/os/process.h"
 
@@ -28,6 +29,7 @@ struct point {
     unsigned long id, parent;
     uint32_t major, minor;
     bool awaits;    /* autofs: what is to be mounted here is mounted on top */
+    bool triggers;  /* see triggers.h */
     uint32_t owner; /* as in struct mounted */
     bool read_only;
 };
@@ -41,6 +43,7 @@ static struct point point_of(const struct mount_entry *entry)
                           .major = entry->major,
                           .minor = entry->minor,
                           .awaits = strcmp(entry->type, "autofs") == 0,
+                          .triggers = is_trigger(entry),
                           .read_only = mount_option(entry->options, "ro") != NULL,
                           .owner = owner ? (uint32_t)strtoul(owner, NULL, 10) : UINT32_MAX};
 }
@@ -97,13 +100,14 @@ bool point_elsewhere(const char *dir, uint32_t major, uint32_t minor, char path[
 
 static bool is_inside(const struct point *wanted, const struct point *point)
 {
-    return point->parent == wanted->id;
+    return point->parent == wanted->id && !point->triggers;
 }
 
 bool point_inside(const char *dir, char path[MOUNT_PATH_MAX])
 {
     struct point point = {.dir = dir};
-    return find_point(&point, NULL, is_there) && find_point(&point, path, is_inside);
+    return find_point(&point, NULL, is_there) &&
+           (triggers_in_use(point.major, point.minor, path) || find_point(&point, path, is_inside));
 }
 
 /* Where `dir` is without links; works on stale mounts, whose root no daemon is asked for. NULL and

@@ -10,7 +10,7 @@ cell_lib = static_library('pactfs_cell', 'machines/address.c', 'machines/announc
   'access/change.c', 'access/grants.c', 'access/machines.c', 'access/table.c', 'access/users.c',
   'health/disk_use.c', 'health/evidence.c', 'health/home_disk.c', 'health/vitals.c',
   'migration/clearance.c', 'migration/import.c', 'migration/intercept.c', 'migration/origin.c', 'volumes/blockers.c',
-  'volumes/eviction.c', 'volumes/roster.c', 'volumes/usage.c', 'volumes/usage_here.c', 'waits.c', 'migration/waits.c',
+  'volumes/eviction.c', 'volumes/roster.c', 'volumes/tree.c', 'volumes/usage.c', 'volumes/usage_here.c', 'waits.c', 'migration/waits.c',
   'command_log.c',
   'commands.c', 'plane_host.c', 'machines/leave.c', 'volumes/creation.c', 'volumes/hand_over.c', 'volumes/order.c',
   'migration/contact.c', 'migration/settings.c', 'migration/standby.c',

@@ -274,7 +274,7 @@ void request_volume_list(struct ask *ask)
     finish_selected(ask, answer, selector);
 }
 
-/* Of thousands of volumes, for machines that ask every few seconds. */
+/* For the name spaces of release 0.6, which do not ask for "tree". */
 void request_names(struct ask *ask)
 {
     json_t *volumes = json_object();

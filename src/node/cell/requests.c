@@ -42,6 +42,7 @@
 #include "node/cell/volumes/last_backup.h"
 #include "node/cell/volumes/log_repair.h"
 #include "node/cell/volumes/relocate.h"
+#include "node/cell/volumes/tree.h"
 #include "node/cell/volumes/usage.h"
 #include "node/cell/waits.h"
 #include "node/logging.h"
@@ -212,6 +213,8 @@ static const struct row rows[] = {
      GATE_GUEST, AFTER_REGISTRY, request_resolve},
     {{"names", REQUEST_REPEATABLE, NO_PARAMETERS},
      GATE_GUEST, AFTER_REGISTRY, request_names},
+    {{"tree", REQUEST_REPEATABLE, NO_PARAMETERS},
+     GATE_GUEST, AFTER_REGISTRY, request_tree},
     {{"volume-list", REQUEST_REPEATABLE,
       {MAY(TEXT, "after"), MAY(TEXT, "where"), MAY(FLAG, "health")}},
      GATE_GUEST, AFTER_REGISTRY, request_volume_list},
@@ -249,11 +252,12 @@ static const struct row rows[] = {
     /* Volumes: see volumes/. "replicas" and "on" list node numbers, or one label selector. */
     {{"volume-create", REQUEST_ONCE,
       {NEEDS(TEXT, "name"), NEEDS(CONTRACT, "contract"), MAY(NODES, "replicas"),
-       MAY(OPAQUE, "owner"), MAY(NUMBER, "root_uid"), MAY(NUMBER, "root_gid")}},
+       MAY(OPAQUE, "owner"), MAY(NUMBER, "root_uid"), MAY(NUMBER, "root_gid"),
+       MAY(TEXT, "path")}},
      GATE_ADMINISTRATOR, COMMAND, request_volume_create},
     {{"volume-set", REQUEST_DRY_RUN,
       {NEEDS(TEXT, "volume"), NEEDS(CONTRACT, "contract"), MAY(OPAQUE, "was"), MAY(NODES, "on"),
-       MAY(FLAG, "accept_loss")}},
+       MAY(FLAG, "accept_loss"), MAY(TEXT, "path")}},
      GATE_ADMINISTRATOR, COMMAND, request_volume_set},
     {{"volume-rename", REQUEST_DRY_RUN, {NEEDS(TEXT, "volume"), NEEDS(TEXT, "name")}},
      GATE_ADMINISTRATOR, COMMAND, request_volume_rename},

@@ -177,7 +177,7 @@ DECLARE_REPORT(rescue_report, RESCUE_REPORT);
     F(NAME, name) F(NAME, uuid) F(NAME, contract) F(PART_OR_NULL, view, view_report) \
     F(NODES_AS, replica_nodes, "replicas") F(ROWS, replicas, replica_report) F(COUNT, created) \
     F(COUNT, deleted) F(COUNT, made_by) F(COUNT, missing) F(ROWS, on, place_report) \
-    F(TEXT, on_labels) F(COUNT, misplaced) F(COUNT, spares) F(COUNT, last_backup) \
+    F(TEXT, path) F(TEXT, on_labels) F(COUNT, misplaced) F(COUNT, spares) F(COUNT, last_backup) \
     F(COUNT, last_backup_age_s) F(MARK, chunks_held) F(MARK, elsewhere) \
     F(COUNT, min_replicas_due) F(TEXT, charter) F(COUNT, revision) F(PART, move, move_report) \
     F(PART, blocked, blocked_report) \

@@ -23,6 +23,10 @@ void *order_new(size_t size, struct ask *ask, enum command_kind kind,
 
 void order_finish(struct order *order, json_t *answer)
 {
+    if (order->command.old_path[0])
+        json_object_set_new(answer, "old_path", json_string(order->command.old_path));
+    if (order->command.new_path[0])
+        json_object_set_new(answer, "path", json_string(order->command.new_path));
     ask_finish(order->ask, answer);
     free(order->text);
     free(order);
@@ -76,5 +80,6 @@ static enum err read_nodes(struct order *order, const json_t *list)
 enum err order_read(struct order *order, const json_t *list, struct contract *contract)
 {
     enum err err = read_contract(order, contract);
+    order->command.path = json_get_string(order->ask->json, "path");
     return err == OK ? read_nodes(order, list) : err;
 }

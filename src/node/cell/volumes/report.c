@@ -6,6 +6,7 @@
 
 #include "core/cell/candidates.h"
 #include "core/cell/departure.h"
+#include "core/cell/paths.h"
 #include "core/cell/presence.h"
 #include "core/cell/report/verdict.h"
 #include "core/contract/traits.h"
@@ -108,6 +109,7 @@ static void add_row(struct reporter *r)
         .name = volume->record.name,
         .uuid = uuid,
         .contract = volume->text,
+        .path = paths_of(r->cell->catalog, volume),
         .view = view_report_of(&volume->view, &r->arena),
         .created = count_of((uint64_t)volume->record.created / 1000000000u),
         .deleted = count_of((uint64_t)volume->record.deleted / 1000000000u),

@@ -29,7 +29,7 @@ static json_t *answer_of(const struct cell_command *command)
         return json_pack("{s:b, s:I}", "ok", 1, "until",
                          (json_int_t)(command->record.deleted / 1000000000) + CELL_DELETED_S);
     case COMMAND_RESTORE:
-        return json_pack("{s:b, s:s}", "ok", 1, "name", command->record.name);
+        return json_pack("{s:b, s:s, s:s}", "ok", 1, "uuid", uuid, "name", command->record.name);
     case COMMAND_RELEASE:
         return json_pack("{s:b}", "ok", 1);
     default:
