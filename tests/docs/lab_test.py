@@ -63,7 +63,7 @@ class Lab(site.Case):
             done = machine.shell(f'export LC_ALL=C; {self.adapt(command, machine)}', code=1 if 'denied' in expected else 0)
             said = (done.stderr if done.returncode else done.stdout).strip()
             if found := re.search(r'PF[0-9A-Z]{20,}', said):
-                self.code = found[0]
+                self.code = self.code or found[0]
             elif (is_first and lines) or 'rsync' in command:
                 self.assertRegex(said, '(?s)^' + '.*'.join(re.escape(part.strip()) for part in expected.split('...')) + '$', command)
 
