@@ -158,10 +158,9 @@ static void process_words(const struct arguments *arguments, const struct space 
     words[count++] = "names";
     if (space->one_cell) {
         words[count++] = "--cell";
-        words[count++] = space->cells[0].name;
+        words[count++] = option_value(arguments, "--cell");
     }
-    for (uint32_t i = 0;
-         i < space->cell_count && (space->one_cell || option_given(arguments, "--home")); i++) {
+    for (uint32_t i = 0; i < space->cell_count && option_given(arguments, "--home"); i++) {
         words[count++] = "--home";
         words[count++] = space->cells[i].home;
     }
