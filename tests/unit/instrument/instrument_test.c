@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "core/base/mutants_strong.h"
+#include "core/base/mutants_bound.h"
 #include "core/store/frame.h"
 #include "core/txn/workspace.h"
 #include "instrument/instrument.h"
