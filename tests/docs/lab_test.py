@@ -25,11 +25,7 @@ class Lab(site.Case):
         if not shutil.which('rsync'):
             self.skipTest('needs rsync')
         os.chmod(self.top, 0o755)
-        for name, lines in ACCOUNTS.items():  # in the test's own mount namespace
-            kept = [line for line in pathlib.Path('/etc', name).read_text().splitlines(True) if not re.match('ann:|bob:|apollo:', line)]
-            pathlib.Path(self.path(name)).write_text(lines + ''.join(kept))
-            run('mount', '--bind', self.path(name), f'/etc/{name}')
-            self.addCleanup(run, 'umount', f'/etc/{name}')
+        self.add_accounts(**ACCOUNTS)
         os.mkdir(self.path('nfs'))
         run('bash', '-ec', f'cd {self.path("nfs")}; {EXPORT}')
         self.alpha = self.machine('alpha').init('--cell', 'lab')

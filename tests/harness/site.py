@@ -316,6 +316,15 @@ class Case(case.Case, Site):
         super().setUp()
         self.open(self.top)
 
+    def add_accounts(self, **files):
+        """Adds lines to /etc/passwd and /etc/group, in the test's own mount namespace. They replace those with the same names."""
+        for name, lines in files.items():
+            with open(f'/etc/{name}') as old, open(f'{self.top}/{name}', 'w') as new:
+                names = re.findall(r'^[^:]+:', lines, re.M)
+                new.writelines([lines, *(line for line in old if not line.startswith(tuple(names)))])
+            subprocess.run(['mount', '--bind', new.name, f'/etc/{name}'], check=True)
+            self.addCleanup(subprocess.run, ['umount', f'/etc/{name}'], check=True)
+
     def s3(self):
         server = s3_server.Server()
         self.addCleanup(server.end)

@@ -39,8 +39,6 @@ const struct verb mount_commands[] = {
          FLAG("--cell", "CELL", "with --all: only this cell's volumes, at DIR/PATH"), ALLOW_OTHER,
          MOUNT_FLAGS, SEVERAL_HOMES),
      .examples = "pactfs mount work ~/work\n"
-                 "pactfs mount lab/work ~/then --at '2h ago'\n"
-                 "pactfs mount work /srv/work --fstab\n"
                  "pactfs mount --all /lab --cell lab",
      .run = command_mount_any},
     {.name = "umount unmount",
