@@ -85,7 +85,7 @@ static enum err admit_operation(const struct fs_cred *user, bool written_back, s
         return OK;
     if (!binding_permits(op))
         return ERR_PERM;
-    const struct fs_cred claimed = op->cred;
+    [[maybe_unused]] const struct fs_cred claimed = op->cred; /* for the mutants */
     binding_apply(user, &op->cred);
     if (MUTANT(bound_group_believed))
         op->cred.gid = claimed.gid;
