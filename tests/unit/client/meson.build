@@ -34,7 +34,7 @@ test('agent kernel', executable('agent_kernel_test', 'kernel_test.c', 'kernel_mo
   c_args: '-DPACTFS_KERNEL_MUTANTS', dependencies: core_dep), suite: ['unit', 'computing'], timeout: 300)
 journal_world_dep = declare_dependency(sources: files('journal_world.c', '../replica/manager.c'),
   include_directories: include_directories('../replica'), dependencies: cmocka)
-foreach name : ['journal', 'grace', 'late_names']
+foreach name : ['journal', 'joining', 'grace', 'late_names']
   test('agent ' + name, executable(f'agent_@name@_test', name + '_test.c', dependencies: [sim_dep, journal_world_dep]),
     suite: ['unit', 'computing'], timeout: 120)
 endforeach

@@ -8,6 +8,7 @@
 #define HELD_NS          UINT64_C(2000000)
 #define SYNCING_NS       UINT64_C(10000000)
 #define SYNCED_LATELY_NS UINT64_C(100000000)
+#define GROWING_NS       UINT64_C(20000000)
 #define LOCK_NS          UINT64_C(50000000)
 
 /* A held slot may have been sent already, and even have another request by now. */
@@ -39,9 +40,27 @@ void batching_send(struct remote *remote)
     }
 }
 
+/* BA1 */
+static bool keeps_growing(const struct remote *remote)
+{
+    const struct batching *batching = &remote->write_back.batching;
+    const uint64_t now = remote_now(remote), grown_ns = remote->write_back.joining.grown_ns;
+    return grown_ns && now - grown_ns < HELD_NS && batching_last(remote) &&
+           now + HELD_NS <= batching->held[0]->asked.at_ns + GROWING_NS;
+}
+
 static void held_long_enough(struct env_timer *timer)
 {
-    batching_send(OWNER(timer, struct remote, write_back.batching.timer));
+    struct remote *remote = OWNER(timer, struct remote, write_back.batching.timer);
+    if (keeps_growing(remote))
+        remote->env->ops->timer_start(remote->env, timer, HELD_NS);
+    else
+        batching_send(remote);
+}
+
+static bool is_large(const struct slot *slot)
+{
+    return slot->asked.request->op.value.len > FS_BATCH_VALUE;
 }
 
 /* BA1. A change that has waited for its slot has been held so long already. */
@@ -58,10 +77,14 @@ void batching_add(struct remote *remote, struct slot *slot)
 {
     struct batching *batching = &remote->write_back.batching;
     const struct asked *asked = &slot->asked;
+    if (batching->count && is_unsent_change(batching->held[batching->count - 1]) &&
+        is_large(batching->held[batching->count - 1]))
+        batching_send(remote); /* BA4 */
     INVARIANT(batching->count < FS_BATCH_MOST);
     batching->held[batching->count++] = slot;
     if (!asked->sequence || asked->durable || remote->sync_count ||
-        asked->request->op.value.len > FS_BATCH_VALUE || batching->count == FS_BATCH_MOST) {
+        (is_large(slot) && !joining_may_grow(remote, &asked->request->op)) ||
+        batching->count == FS_BATCH_MOST) {
         batching_send(remote);
     } else if (batching->count == 1) {
         batching->timer.fire = held_long_enough;

@@ -7,8 +7,10 @@
  *   BA1  A change is held for HELD_NS at most, and goes out before anything else. Soon after a sync
  *        that is SYNCING_NS: the next sync will send it, and whatever arrives before that costs the
  *        replicas a write of its own. Where changes show only at the next lock, it is LOCK_NS.
+ *        While a large write keeps growing (joining.h), it is GROWING_NS.
  *   BA2  Each change keeps its own slot, serial and journal entry, and is resent alone.
  *   BA3  Only changes of one kind follow each other in a batch (core/fs/batch.h).
+ *   BA4  A change that is too large for a batch is held only while it is the last, and may grow.
  */
 #ifndef PACTFS_CLIENT_CACHE_BATCHING_H
 #define PACTFS_CLIENT_CACHE_BATCHING_H

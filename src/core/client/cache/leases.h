@@ -10,6 +10,7 @@
 #include "core/client/cache/cache.h"
 #include "core/client/cache/grantor.h"
 #include "core/client/cache/idle_leases.h"
+#include "core/client/cache/joining.h"
 #include "core/client/cache/round_trip.h"
 #include "core/client/cache/slices.h"
 #include "core/client/cache/write_errors.h"
@@ -67,6 +68,7 @@ struct write_back {
     bool able;
     uint64_t last; /* the number of the last change that was answered here */
     struct batching batching;
+    struct joining joining;
     uint64_t synced_ns; /* when a program last asked for a sync; 0: never */
     uint64_t hurried;   /* the primary knows that somebody waits for all up to this one */
     struct inode_numbers given, own; /* by the session; with an heir */

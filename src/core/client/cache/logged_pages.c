@@ -5,6 +5,7 @@
 #include "core/client/cache/logged_pages.h"
 
 #include "core/base/assert.h"
+#include "core/client/direct/direct.h"
 #include "core/client/remote_private.h"
 
 #define BLOCKS    256u
@@ -57,16 +58,18 @@ static uint32_t mask_in(uint64_t block, uint64_t first, uint64_t end)
     return (uint32_t)((UINT64_C(1) << (to - base)) - (UINT64_C(1) << (from - base)));
 }
 
-static void note_write(struct remote *remote, const struct request *request, uint64_t order)
+/* The request is the write `op`, or its last part. */
+static void note_write(struct remote *remote, const struct request *request, const struct fs_op *op,
+                       uint64_t order)
 {
-    const struct fs_op *op = &request->op;
     const uint64_t length = op->value.len;
     uint64_t from = op->flags & FS_WRITE_APPEND ? request->result.attr.size - length : op->offset;
-    if ((op->flags & FS_WRITE_CHANGES) || !length || request->result.length != length ||
-        from > FS_FILE_MAX)
+    if ((op->flags & FS_WRITE_CHANGES) || !length ||
+        request->result.length != request->op.value.len || from > FS_FILE_MAX)
         return;
     const uint64_t to = from + length;
-    const bool large = length >= remote->write_back.logged->direct_least;
+    const bool large = request->op.value.len >= remote->write_back.logged->direct_least ||
+                       direct_dirty_limit(remote, op);
     for (uint64_t block = from / (uint64_t)BLOCK_SIZE; block * (uint64_t)BLOCK_SIZE < to; block++) {
         struct logged_block *known = place_of(remote, op->ino, block);
         uint32_t written = mask_in(block, from / PAGE_BYTES, (to + PAGE_BYTES - 1) / PAGE_BYTES);
@@ -80,10 +83,11 @@ static void note_write(struct remote *remote, const struct request *request, uin
     }
 }
 
-void logged_pages_answered(struct remote *remote, const struct request *request)
+void logged_pages_answered(struct remote *remote, const struct request *request,
+                           const struct fs_op *sent)
 {
     if (remote->write_back.logged && request->op.code == FS_WRITE)
-        note_write(remote, request, remote->order);
+        note_write(remote, request, sent, remote->order);
 }
 
 void logged_pages_replied(struct remote *remote, const struct slot *slot)
@@ -93,7 +97,7 @@ void logged_pages_replied(struct remote *remote, const struct slot *slot)
     if (!all || slot->read || slot->asked.sequence || request->op.txn)
         return;
     if (request->op.code == FS_WRITE && request->err == OK)
-        note_write(remote, request, slot->asked.order);
+        note_write(remote, request, &request->op, slot->asked.order);
     for (uint32_t i = 0; request->op.ino2 && i < BLOCKS; i++)
         if (all->blocks[i].ino == request->op.ino2) /* the target of a copy */
             all->blocks[i].pages = 0;

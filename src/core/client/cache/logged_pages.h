@@ -7,7 +7,7 @@
  * It therefore answers such a change only if the page is in the log (write_back.c, D10).
  *
  * Invariants
- *   LP1  A page counts as logged for 10 s after this client wrote part of it, or wrote it in a call
+ *   LP1  A page counts as logged for 10 s after this client wrote part of it, or wrote it in a request
  *        too small for direct I/O. The primary migrates a file after a minute without writes.
  *   LP2  It no longer counts when the cache has dropped its inode: others may have written since.
  *   LP3  This is only a hint. A backlog makes the primary migrate sooner; the change then waits for
@@ -27,8 +27,9 @@ struct workspace;
 
 /* OPENED or RENEWED. The table is freed with write-back. */
 void logged_pages_offered(struct remote *remote, const struct message *message);
-/* The request's change has been answered here, and asked for. */
-void logged_pages_answered(struct remote *remote, const struct request *request);
+/* The request's change has been answered here, and is asked for as `sent` (joining.h). */
+void logged_pages_answered(struct remote *remote, const struct request *request,
+                           const struct fs_op *sent);
 /* The primary has answered the slot's request, and the cache has taken what came with that. */
 void logged_pages_replied(struct remote *remote, const struct slot *slot);
 /* Does the workspace need a page that may be in a chunk? */

@@ -4,6 +4,7 @@ core_sources += files(
   'leased_reads.c',
   'grantor.c',
   'idle_leases.c',
+  'joining.c',
   'leases.c',
   'logged_pages.c',
   'memo.c',

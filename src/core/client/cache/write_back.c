@@ -15,9 +15,7 @@
  *   D5  What could not be made, or was under way when the session ended, is told by syncs
  *       (write_errors.h). With a journal it is also kept.
  *   D6  What nobody waits for goes out together: batching.h.
- *   D7  A write that begins where the same program's last held one ends becomes a part of that:
- *       both are made as one, at the time of the second. Not if the file's version is ahead of
- *       that time: the primary would count one change where the cache has counted two.
+ *   D7  Adjacent writes become one: joining.h.
  *   D8  Where the machine has a copy of the volume, that makes what was answered when the primary
  *       is gone, or could not make it (apart_owed.c). So what is made here has numbers that nobody
  *       else ever gives; and what is appended waits: nobody could tell how much of it is there
@@ -37,33 +35,16 @@
 #include "core/base/mark.h"
 #include "core/client/cache/leased_reads.h"
 #include "core/client/cache/logged_pages.h"
+#include "core/client/cache/owed.h"
 #include "core/client/direct/direct.h"
 #include "core/client/remote_private.h"
 #include "core/client/routing/locate.h"
 #include "core/fs/precondition.h"
 #include "core/fs/quota.h"
 
-#define TOUCHED    UNSENT_TOUCHED
-#define JOINED_MAX (128u << 10) /* D7, where others see changes only at the next lock */
-#define HEIR_STEP  4u
-#define FEW_LEFT   (UINT64_C(4096) * HEIR_STEP) /* numbers */
-
-/* A change that was answered: asked for on our own account. */
-struct owed {
-    struct request request; /* first */
-    struct remote *remote;
-    struct owed *next, *all; /* free ones; all of them */
-    uint64_t sequence;
-    uint64_t touched[TOUCHED];
-    uint32_t touched_count;
-    struct unsent_entry *entry; /* in the journal; or NULL */
-    uint8_t *bytes;
-    size_t room, size;
-    uint64_t moved_pages; /* D11 */
-    enum fs_batch batch;
-    struct program_id program;
-    struct shared *lender; /* of a large write's data, which is then not in `bytes`; or NULL */
-};
+#define TOUCHED   UNSENT_TOUCHED
+#define HEIR_STEP 4u
+#define FEW_LEFT  (UINT64_C(4096) * HEIR_STEP) /* numbers */
 
 /* --- what it takes --- */
 
@@ -97,24 +78,17 @@ static bool has_number(const struct write_back *back)
     return numbers->next < numbers->to;
 }
 
-/* D7. The journal stores the whole write again with each part. */
-static size_t joined_most(const struct remote *remote)
-{
-    if (remote->options.sync != SYNC_ALWAYS)
-        return JOINED_MAX;
-    return remote->options.synced ? 0 : FS_BATCH_VALUE; /* session/unstable.c keeps each write */
-}
-
 static bool has_room(struct remote *remote, const struct fs_op *op)
 {
     const struct write_back *back = &remote->write_back;
-    uint64_t dirty_most = direct_dirty_limit(remote, op);
+    struct fs_op as_sent = *op;
+    as_sent.value.len = joining_expected(remote, op);
+    uint64_t dirty_most = direct_dirty_limit(remote, &as_sent);
     if (!dirty_most)
         dirty_most = drain_dirty_limit(&remote->drain, remote->timing.failover / 2); /* D9 */
     return !is_nearly_full(remote) && back->count < 2 * remote->slot_count &&
            slots_has_room(&remote->executor) && back->bytes + size_of(op) <= dirty_most &&
-           (!fs_takes_number(op) || has_number(back)) &&
-           recording_has_room(remote, size_of(op) + joined_most(remote));
+           (!fs_takes_number(op) || has_number(back)) && recording_has_room(remote, size_of(op));
 }
 
 struct check {
@@ -217,30 +191,27 @@ static void copy_op(struct owed *owed, const struct fs_op *from)
     struct fs_op *op = &owed->request.op;
     struct bytes groups = {(const uint8_t *)from->cred.groups,
                            sizeof *from->cred.groups * from->cred.group_count};
-    owed->size = size_of(from);
-    if (from->owner && owed->size == from->value.len && owed->size >= FS_IO_MAX / 2) {
+    const size_t size = size_of(from);
+    if (from->owner && size == from->value.len && size >= FS_IO_MAX / 2) {
         *op = *from;
-        owed->lender = shared_ref(from->owner);
+        owed->owner = shared_ref(from->owner);
+        owed->data = from->value;
         return;
     }
-    if (owed->size > owed->room) {
+    if (size > owed->room) {
         free(owed->bytes);
-        owed->bytes = malloc(owed->size);
+        owed->bytes = malloc(size);
         INVARIANT(owed->bytes != NULL);
-        owed->room = owed->size;
+        owed->room = size;
     }
     uint8_t *at = owed->bytes;
+    owed->data = (struct bytes){at, size};
     *op = *from;
     op->owner = NULL;
     op->cred.groups = (const uint32_t *)(const void *)bytes_copy(&at, groups).data;
     op->name = bytes_copy(&at, from->name);
     op->name2 = bytes_copy(&at, from->name2);
     op->value = bytes_copy(&at, from->value);
-}
-
-static struct bytes data_of(const struct owed *owed)
-{
-    return owed->lender ? owed->request.op.value : (struct bytes){owed->bytes, owed->size};
 }
 
 static void owed_done(struct request *request);
@@ -260,16 +231,14 @@ static struct owed *owed_new(struct remote *remote, const struct fs_op *op, uint
     while (owed->touched_count < TOUCHED && touched[owed->touched_count])
         owed->touched_count++;
     remote->write_back.count++;
-    remote->write_back.bytes += owed->size;
+    remote->write_back.bytes += owed->data.len;
     return owed;
 }
 
 /* JR1 of journal/recording.c. `request` has been executed on the cache. */
-static void record(struct remote *remote, struct owed *owed, struct request *request)
+static void record(struct remote *remote, struct owed *owed, struct request *request,
+                   uint64_t data_sum)
 {
-    const struct bytes data = data_of(owed);
-    if (!remote->journal.file)
-        return;
     struct unsent_change change = {.sequence = owed->sequence,
                                    .precondition = owed->entry
                                                        ? owed->entry->kept.change.precondition
@@ -277,8 +246,8 @@ static void record(struct remote *remote, struct owed *owed, struct request *req
                                    .subject = request->result.attr.ino,
                                    .size_after = request->result.attr.size};
     memcpy(change.touched, owed->touched, sizeof change.touched);
-    unsent_change_pack(&change, &owed->request.op, data);
-    owed->entry = recording_answered(remote, request, &change, data, owed->entry);
+    unsent_change_pack_summed(&change, &owed->request.op, data_sum);
+    owed->entry = recording_answered(remote, request, &change, owed->data, owed->entry);
 }
 
 /* D2. */
@@ -290,7 +259,8 @@ static void ask_for(struct remote *remote, struct request *request, const struct
     owed->moved_pages = check->moved_pages;
     owed->batch = fs_batch_of(op, &request->result);
     owed->program = request->program;
-    record(remote, owed, request);
+    if (remote->journal.file)
+        record(remote, owed, request, checksum64(owed->data.data, owed->data.len, 0));
     slots_ask(remote, &owed->request, owed->sequence, owed->entry);
 }
 
@@ -313,53 +283,13 @@ static bool take_written(void *ctx, const struct ws_found *object)
     return true;
 }
 
-static bool is_same_writer(const struct owed *owed, const struct request *request)
-{
-    const struct fs_cred *a = &owed->request.op.cred, *b = &request->op.cred;
-    return a->uid == b->uid && a->checked && b->checked && a->cap_fsetid == b->cap_fsetid &&
-           !a->walks && owed->program.group == request->program.group &&
-           owed->program.uid == request->program.uid;
-}
-
-static bool continues(const struct fs_op *last, const struct fs_op *op)
-{
-    if (last->code != FS_WRITE || last->ino != op->ino || last->flags != op->flags)
-        return false;
-    return op->flags ? op->flags == FS_WRITE_APPEND : last->offset + last->value.len == op->offset;
-}
-
-/* D7: the write that this one goes on, or NULL. */
-static struct owed *last_held(const struct remote *remote, const struct request *request)
-{
-    const struct fs_op *op = &request->op;
-    const struct slot *slot = op->code == FS_WRITE ? batching_last(remote) : NULL;
-    if (!slot || slot->asked.fenced || request->durable || replay_is_pending(remote) ||
-        slot->asked.sequence <= remote->journal.last_restored ||
-        closes_follow(remote, slot->asked.sequence))
-        return NULL;
-    struct owed *owed = (struct owed *)(void *)slot->asked.request;
-    const bool fits = owed->request.op.value.len + op->value.len <= joined_most(remote);
-    return fits && continues(&owed->request.op, op) && is_same_writer(owed, request) ? owed : NULL;
-}
-
+/* D7 */
 static void join(struct remote *remote, struct owed *owed, struct request *request)
 {
-    const struct fs_op *op = &request->op;
-    struct fs_op *into = &owed->request.op;
-    size_t before = owed->size - into->value.len, size = owed->size + op->value.len;
-    INVARIANT(!owed->lender); /* JOINED_MAX is too little for that */
-    if (size > owed->room) {
-        owed->room = 2 * size;
-        owed->bytes = realloc(owed->bytes, owed->room);
-        INVARIANT(owed->bytes != NULL);
-        into->cred.groups = (const uint32_t *)(const void *)owed->bytes;
-    }
-    memcpy(owed->bytes + owed->size, op->value.data, op->value.len);
-    into->value = (struct bytes){owed->bytes + before, into->value.len + op->value.len};
-    into->now = op->now;
-    owed->size = size;
-    remote->write_back.bytes += op->value.len;
-    record(remote, owed, request);
+    const uint64_t data_sum = joining_append(remote, owed, request);
+    remote->write_back.bytes += request->op.value.len;
+    if (remote->journal.file)
+        record(remote, owed, request, data_sum);
     batching_last(remote)->asked.entry = owed->entry;
 }
 
@@ -421,8 +351,7 @@ bool write_back_answer(struct remote *remote, struct request *request)
         bool merges = back->heir.ready || remote->options.lazy; /* a merge takes numbers between */
         numbers->next += !check.made ? 0 : merges ? HEIR_STEP : 1;
         request->op.now = op.now;
-        struct owed *last =
-            request->result.attr.version > op.now ? NULL : last_held(remote, request); /* D7 */
+        struct owed *last = joining_target(remote, request);
         leased_read_note_change(remote, &op);
         take_effect(remote, request, &check, last != NULL);
         if (last)
@@ -430,7 +359,9 @@ bool write_back_answer(struct remote *remote, struct request *request)
         else
             ask_for(remote, request, &op, &check);
         unlocks_note_change(remote, request);
-        logged_pages_answered(remote, request);
+        const struct fs_op *sent = last ? &last->request.op : &op;
+        logged_pages_answered(remote, request, sent);
+        joining_answered(remote, request, sent);
         request->keep_ns = leases_keep_ns(remote, now);
     }
     grantor_answered(remote, request, check.made);
@@ -544,7 +475,7 @@ static void owed_failed(struct remote *remote, struct owed *owed)
     recording_failed(remote, owed->entry, err);
     if (restart_has_caller(remote, owed->sequence) && err != ERR_FORKED)
         note_failure(remote, owed, err);
-    recording_keep(remote, owed->entry, data_of(owed));
+    recording_keep(remote, owed->entry, owed->data);
     if (remote->options.failed)
         remote->options.failed(remote->options.ctx, err);
 }
@@ -556,9 +487,9 @@ static void owed_done(struct request *request)
     struct write_back *back = &remote->write_back;
     const uint64_t sequence = owed->sequence;
     const enum err err = request->err;
-    INVARIANT(back->count > 0 && back->bytes >= owed->size);
+    INVARIANT(back->count > 0 && back->bytes >= owed->data.len);
     back->count--;
-    back->bytes -= owed->size;
+    back->bytes -= owed->data.len;
     owed->moved_pages = 0;
     for (uint32_t i = 0; i < owed->touched_count; i++)
         cache_follow(&remote->leases.cache, owed->touched[i]);
@@ -567,8 +498,9 @@ static void owed_done(struct request *request)
         owed_failed(remote, owed);
     }
     request_end(request);
-    shared_unref(owed->lender);
-    owed->lender = NULL;
+    shared_unref(owed->owner);
+    owed->owner = NULL;
+    owed->owner_room = 0;
     if (owed->room > PAGE_BYTES * 16) { /* large ones are not hoarded */
         free(owed->bytes);
         owed->bytes = NULL;
@@ -708,13 +640,14 @@ void write_back_take_numbers(struct remote *remote, const struct message_numbers
 void write_back_free(struct remote *remote)
 {
     remote->env->ops->timer_stop(remote->env, &remote->write_back.batching.timer);
+    joining_free(&remote->write_back.joining);
     free(remote->write_back.errors);
     free(remote->write_back.logged);
     while (remote->write_back.all) {
         struct owed *owed = remote->write_back.all;
         remote->write_back.all = owed->all;
         request_abandon(&owed->request);
-        shared_unref(owed->lender);
+        shared_unref(owed->owner);
         free(owed->bytes);
         free(owed);
     }

@@ -34,14 +34,14 @@ uint64_t unsent_change_size(const struct unsent_change *change)
            change->value_len;
 }
 
-static uint64_t sum_of(const struct unsent_change *change, const uint8_t *data)
+static uint64_t sum_of(const struct unsent_change *change, uint64_t data_sum)
 {
     const size_t skipped = sizeof change->sum;
-    return checksum64((const uint8_t *)change + skipped, sizeof *change - skipped, 0) +
-           checksum64(data, unsent_change_size(change), 0);
+    return checksum64((const uint8_t *)change + skipped, sizeof *change - skipped, 0) + data_sum;
 }
 
-void unsent_change_pack(struct unsent_change *change, const struct fs_op *op, struct bytes data)
+void unsent_change_pack_summed(struct unsent_change *change, const struct fs_op *op,
+                               uint64_t data_sum)
 {
     change->now = op->now;
     change->ino = op->ino;
@@ -69,8 +69,13 @@ void unsent_change_pack(struct unsent_change *change, const struct fs_op *op, st
     change->name_len = (uint32_t)op->name.len;
     change->name2_len = (uint32_t)op->name2.len;
     change->value_len = (uint32_t)op->value.len;
+    change->sum = sum_of(change, data_sum);
+}
+
+void unsent_change_pack(struct unsent_change *change, const struct fs_op *op, struct bytes data)
+{
+    unsent_change_pack_summed(change, op, checksum64(data.data, data.len, 0));
     INVARIANT(data.len == unsent_change_size(change));
-    change->sum = sum_of(change, data.data);
 }
 
 static bool is_intact(const struct unsent_change *change, struct bytes data)
@@ -78,7 +83,7 @@ static bool is_intact(const struct unsent_change *change, struct bytes data)
     return change->sequence && change->code > FS_FORMAT && change->code < FS_RECLAIM &&
            change->name_len <= FS_NAME_MAX && change->name2_len <= FS_NAME_MAX &&
            change->value_len <= FS_IO_MAX && unsent_change_size(change) <= data.len &&
-           change->sum == sum_of(change, data.data);
+           change->sum == sum_of(change, checksum64(data.data, unsent_change_size(change), 0));
 }
 
 bool unsent_change_unpack(const struct unsent_change *change, struct bytes data, struct fs_op *op)

@@ -48,6 +48,9 @@ enum err unsent_err_unpack(const struct unsent_err *err); /* IO if it is unknown
 
 /* Completes a head that has its members from `sequence` to `size_after`. */
 void unsent_change_pack(struct unsent_change *change, const struct fs_op *op, struct bytes data);
+/* The same for a caller that has the checksum64 of the data. */
+void unsent_change_pack_summed(struct unsent_change *change, const struct fs_op *op,
+                               uint64_t data_sum);
 uint64_t unsent_change_size(const struct unsent_change *change); /* of its data */
 /* `data` is aligned, and may be longer; `op` points into it. False: something is damaged. */
 bool unsent_change_unpack(const struct unsent_change *change, struct bytes data, struct fs_op *op);

@@ -116,16 +116,20 @@ static struct unsent_result result_of(const struct request *request)
                                   .handle = result->handle};
 }
 
-static struct unsent_entry *add(struct remote *remote, const struct unsent_entry *entry,
-                                struct bytes data)
+static struct unsent_entry *note_added(struct remote *remote, struct unsent_entry *added)
 {
     struct journaling *journal = &remote->journal;
-    struct unsent_entry *added = unsent_add(journal->file, entry, data);
     INVARIANT(!added || journal->call_count < UNSENT_ENTRIES);
     if (added && added->token)
         journal->calls[journal->call_count++] = added;
     journal->incomplete |= !added;
     return added;
+}
+
+static struct unsent_entry *add(struct remote *remote, const struct unsent_entry *entry,
+                                struct bytes data)
+{
+    return note_added(remote, unsent_add(remote->journal.file, entry, data));
 }
 
 void recording_done(struct remote *remote, const struct request *request, uint64_t hoard_time)
@@ -195,10 +199,11 @@ struct unsent_entry *recording_answered(struct remote *remote, const struct requ
     INVARIANT(!entry.result.owed.no_rights);
     entry.result.owed.program = request->program;
     recording_save(remote); /* its number, and that of its inode, are used up */
-    struct unsent_entry *added = add(remote, &entry, data);
-    INVARIANT(added && (!joined || !joined->serial));
-    if (joined)
-        unsent_settle(remote->journal.file, joined);
+    INVARIANT(!joined || !joined->serial);
+    struct unsent_entry *added =
+        joined ? note_added(remote, unsent_extend(remote->journal.file, joined, &entry, data))
+               : add(remote, &entry, data);
+    INVARIANT(added);
     if (entry.locked)
         remote->journal.last_locked = change->sequence;
     return added;

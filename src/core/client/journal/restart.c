@@ -113,7 +113,7 @@ static void load_promises(struct remote *remote, const struct session_note *note
 
 /* --- its changes --- */
 
-/* By number. Of two with the same, the second has joined the first: D7 of cache/write_back.c. */
+/* By number. Of two with the same, the second has joined the first: cache/joining.h. */
 static int by_sequence(const void *a, const void *b)
 {
     const struct unsent_change *x = &(*(struct unsent_entry *const *)a)->kept.change;

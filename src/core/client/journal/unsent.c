@@ -54,15 +54,19 @@ static uint64_t extent_size(uint64_t size)
     return unsent_padded(size ? size : 1);
 }
 
+static bool grow_to(struct unsent_region *region, uint64_t end)
+{
+    if (region->size && end > region->size && end <= UNSENT_MOST)
+        region->grow(region, (end + UNSENT_LEAST - 1) / UNSENT_LEAST * UNSENT_LEAST);
+    return end <= region->size;
+}
+
 static uint32_t find_gap(struct unsent *journal, uint64_t size)
 {
-    struct unsent_region *region = journal->region;
     uint32_t at = DATA_AT;
     for (uint32_t i = 0; i < journal->extent_count && journal->extents[i].at - at < size; i++)
         at = journal->extents[i].end;
-    if (region->size && at + size > region->size && at + size <= UNSENT_MOST)
-        region->grow(region, (at + size + UNSENT_LEAST - 1) / UNSENT_LEAST * UNSENT_LEAST);
-    return at + size <= region->size ? at : 0;
+    return grow_to(journal->region, at + size) ? at : 0;
 }
 
 /* The first extent that ends behind `at`. */
@@ -109,6 +113,25 @@ void unsent_release(struct unsent *journal, uint32_t extent)
     memmove(place, place + 1, sizeof *place * (--journal->extent_count - i));
 }
 
+/* UJ5. False: another extent follows too closely, or the region ends. */
+static bool has_room_behind(struct unsent *journal, uint32_t extent, size_t size)
+{
+    const uint64_t end = extent + extent_size(size);
+    const uint32_t next = extent_index(journal, extent) + 1;
+    return extent && (next >= journal->extent_count || end <= journal->extents[next].at) &&
+           grow_to(journal->region, end);
+}
+
+static bool lengthen(struct unsent *journal, uint32_t extent, size_t size)
+{
+    if (!has_room_behind(journal, extent, size))
+        return false;
+    struct unsent_extent *place = &journal->extents[extent_index(journal, extent)];
+    INVARIANT(place->at == extent && place->end <= extent + extent_size(size));
+    place->end = (uint32_t)(extent + extent_size(size));
+    return true;
+}
+
 /* --- entries --- */
 
 void unsent_store(struct unsent *journal, const void *member, size_t size)
@@ -131,12 +154,17 @@ bool unsent_has_room(struct unsent *journal, size_t size)
     return journal->entry_count < UNSENT_ENTRIES / 2 && find_gap(journal, extent_size(size));
 }
 
-struct unsent_entry *unsent_add(struct unsent *journal, const struct unsent_entry *entry,
-                                struct bytes data)
+bool unsent_may_extend(struct unsent *journal, const struct unsent_entry *entry, size_t size)
+{
+    return has_room_behind(journal, entry->extent, size) || find_gap(journal, extent_size(size));
+}
+
+/* Its data has been written. */
+static struct unsent_entry *enter(struct unsent *journal, const struct unsent_entry *entry,
+                                  uint32_t extent)
 {
     uint32_t word = 0;
-    if (journal->entry_count == UNSENT_ENTRIES)
-        return NULL;
+    INVARIANT(journal->entry_count < UNSENT_ENTRIES);
     while (journal->used[word] == UINT64_MAX)
         word++;
     struct unsent_entry *added =
@@ -144,14 +172,57 @@ struct unsent_entry *unsent_add(struct unsent *journal, const struct unsent_entr
     set_used(journal, added, true);
     *added = *entry;
     added->state = UNSENT_FREE;
-    if (entry->state == UNSENT_OWED) {
-        added->extent = unsent_allocate(journal, data.len);
-        INVARIANT(added->extent || !journal->region->size);
-        unsent_write(journal, added->extent, data.data, data.len);
-    }
+    added->extent = extent;
     unsent_store(journal, added, sizeof *added);
     UNSENT_SET(journal, added->state, entry->state); /* UJ1 */
     return added;
+}
+
+/* Into a gap of `room` bytes if there is one. Returns the extent. */
+static uint32_t write_data(struct unsent *journal, struct bytes data, size_t room)
+{
+    uint32_t extent = find_gap(journal, extent_size(room));
+    if (!unsent_claim(journal, extent, data.len))
+        extent = unsent_allocate(journal, data.len);
+    INVARIANT(extent || !journal->region->size);
+    unsent_write(journal, extent, data.data, data.len);
+    return extent;
+}
+
+struct unsent_entry *unsent_add(struct unsent *journal, const struct unsent_entry *entry,
+                                struct bytes data)
+{
+    if (journal->entry_count == UNSENT_ENTRIES)
+        return NULL;
+    return enter(journal, entry,
+                 entry->state == UNSENT_OWED ? write_data(journal, data, data.len) : 0);
+}
+
+/* Its extent has been released, or belongs to another entry. */
+static void retire(struct unsent *journal, struct unsent_entry *entry)
+{
+    UNSENT_SET(journal, entry->state, entry->token ? UNSENT_DONE : UNSENT_FREE);
+    if (!entry->token)
+        set_used(journal, entry, false);
+}
+
+/* UJ5. One that has to move takes a gap of twice its size, so it is copied only a few times. */
+struct unsent_entry *unsent_extend(struct unsent *journal, struct unsent_entry *shorter,
+                                   const struct unsent_entry *entry, struct bytes data)
+{
+    const size_t had = unsent_change_size(&shorter->kept.change);
+    uint32_t extent = shorter->extent;
+    INVARIANT(shorter->state == UNSENT_OWED && entry->state == UNSENT_OWED && had <= data.len);
+    INVARIANT(shorter->kept.change.sequence == entry->kept.change.sequence);
+    if (lengthen(journal, extent, data.len))
+        unsent_write(journal, extent + had, data.data + had, data.len - had);
+    else
+        extent = write_data(journal, data, 2 * data.len);
+    struct unsent_entry *longer = enter(journal, entry, extent);
+    if (extent != shorter->extent)
+        unsent_release(journal, shorter->extent);
+    retire(journal, shorter);
+    return longer;
 }
 
 static bool has_data(const struct unsent_entry *entry)
@@ -164,9 +235,7 @@ void unsent_settle(struct unsent *journal, struct unsent_entry *entry)
     INVARIANT(entry->state != UNSENT_FREE);
     if (has_data(entry))
         unsent_release(journal, entry->extent);
-    UNSENT_SET(journal, entry->state, entry->token ? UNSENT_DONE : UNSENT_FREE);
-    if (!entry->token)
-        set_used(journal, entry, false);
+    retire(journal, entry);
 }
 
 /* --- notes --- */
@@ -278,12 +347,40 @@ static void distrust(struct unsent *journal)
     journal->trusted = false;
 }
 
+/* UJ5: the entry before this one that names its extent too, or NULL. */
+static struct unsent_entry *twin_of(struct unsent *journal, const struct unsent_entry *entry)
+{
+    for (struct unsent_entry *other = journal->entries; other < entry; other++)
+        if (other->state == UNSENT_OWED && entry->state == UNSENT_OWED &&
+            other->extent == entry->extent &&
+            other->kept.change.sequence == entry->kept.change.sequence)
+            return other;
+    return NULL;
+}
+
+/* False: its data overlaps that of another change. */
+static bool claim_data(struct unsent *journal, struct unsent_entry *entry)
+{
+    const uint64_t size = unsent_change_size(&entry->kept.change);
+    if (unsent_claim(journal, entry->extent, size))
+        return true;
+    struct unsent_entry *twin = twin_of(journal, entry);
+    if (!twin)
+        return false;
+    if (size <= unsent_change_size(&twin->kept.change))
+        UNSENT_SET(journal, entry->state, entry->token ? UNSENT_DONE : UNSENT_FREE);
+    else if (lengthen(journal, entry->extent, size))
+        retire(journal, twin);
+    else
+        return false;
+    return true;
+}
+
 static void load_entry(struct unsent *journal, uint32_t index)
 {
     struct unsent_entry *entry = &journal->entries[index];
     if (!read_entry(unsent_data(journal, 0), index, entry) ||
-        (has_data(entry) &&
-         !unsent_claim(journal, entry->extent, unsent_change_size(&entry->kept.change)))) {
+        (has_data(entry) && !claim_data(journal, entry))) {
         distrust(journal);
         UNSENT_SET(journal, entry->state, UNSENT_FREE);
     }

@@ -12,6 +12,8 @@
  *        primary can vouch for some of them (reboot.c).
  *   UJ3  Changes are sent from the process's own memory, so a failing region damages none.
  *   UJ4  Extents do not overlap. The lowest gap is used first, which keeps few pages dirty.
+ *   UJ5  An extended change keeps its extent if there is room behind it, so only the new bytes are
+ *        written. For a moment two entries then name that extent, and the longer one counts.
  */
 #ifndef PACTFS_CLIENT_JOURNAL_UNSENT_H
 #define PACTFS_CLIENT_JOURNAL_UNSENT_H
@@ -127,6 +129,11 @@ bool unsent_has_room(struct unsent *journal, size_t size);
 /* An entry that is OWED needs that room. NULL: the table is full. */
 struct unsent_entry *unsent_add(struct unsent *journal, const struct unsent_entry *entry,
                                 struct bytes data);
+/* Could the data of this entry, which is OWED, grow to that size? */
+bool unsent_may_extend(struct unsent *journal, const struct unsent_entry *entry, size_t size);
+/* Then this settles it, and adds an entry whose data begins alike. The table must have room. */
+struct unsent_entry *unsent_extend(struct unsent *journal, struct unsent_entry *shorter,
+                                   const struct unsent_entry *entry, struct bytes data);
 /* Stores a member of an entry. */
 #define UNSENT_SET(journal, member, value) \
     ((member) = (value), unsent_store(journal, &(member), sizeof(member)))
