@@ -158,8 +158,10 @@ enum err posix_file_read_now(struct env_file *file, uint64_t offset, void *buf, 
     ssize_t n;
     if (file->in_memory)
         return posix_file_read(file, offset, buf, len, got);
-    advise(file, offset, len);
     direct_io_note_read(&file->direct_io, len);
+    if (direct_io_would_read(&file->direct_io, file->fd, offset, len))
+        return ERR_AGAIN;
+    advise(file, offset, len);
     do
         n = preadv2(file->fd, &iov, 1, (off_t)offset, RWF_NOWAIT);
     while (n < 0 && errno == EINTR);
@@ -171,6 +173,11 @@ enum err posix_file_read_now(struct env_file *file, uint64_t offset, void *buf, 
         return errno == EAGAIN || errno == ENOSYS ? ERR_AGAIN : failed();
     *got = (size_t)n;
     return OK;
+}
+
+bool posix_file_claim_direct_read(struct env_file *file, uint64_t offset, size_t len)
+{
+    return direct_io_claim_read(&file->direct_io, file->fd, offset, len);
 }
 
 /* --- writing --- */

@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: MIT
  *
- * direct_test.c: large writes that bypass the page cache, among small ones and reads that use it.
+ * direct_test.c: large writes and reads that bypass the page cache, among others that use it.
  */
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
 #include "io/uv/direct.h"
+#include "io/uv/env_uv.h"
 #include "io/uv/files.h"
 
 #define MIB  ((size_t)1 << 20)
@@ -74,11 +77,79 @@ static void small_files_stay_in_the_cache(void **state)
     assert_int_equal(direct_io_write(&direct, posix_file_fd(file), 0, pieces, 64), ERR_AGAIN);
 }
 
+/* --- reads --- */
+
+#define BLOCK (128u << 10)
+#define HEAD  77u /* between the blocks, as in a log */
+
+static void arrived(struct env_read *read)
+{
+    assert_int_equal(read->err, OK);
+    assert_int_equal(read->got, read->offset + BLOCK < SIZE ? BLOCK : SIZE - read->offset);
+    assert_int_equal(memcmp(read->buf, expected + read->offset, read->got), 0);
+    read->done = NULL;
+}
+
+/* As a store reads so many blocks. Returns how many of their pages are cached afterwards. */
+static size_t read_blocks(size_t offset, size_t count)
+{
+    struct env_read reads[8];
+    uv_loop_t loop;
+    struct env *env = NULL;
+    uv_loop_init(&loop);
+    assert_int_equal(env_uv_new(&loop, &env), OK);
+    memset(found, 0, SIZE);
+    for (size_t i = 0; i < count; i++) {
+        reads[i] = (struct env_read){.file = file,
+                                     .offset = offset + i * (BLOCK + HEAD),
+                                     .buf = found + i * BLOCK,
+                                     .len = BLOCK,
+                                     .done = arrived};
+        env->ops->file_read_later(env, &reads[i]);
+    }
+    uv_run(&loop, UV_RUN_DEFAULT);
+    for (size_t i = 0; i < count; i++)
+        assert_null(reads[i].done);
+    env_uv_free(env);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    void *map = mmap(NULL, SIZE, PROT_READ, MAP_SHARED, posix_file_fd(file), 0);
+    size_t cached = 0;
+    assert_int_equal(mincore(map, SIZE, found), 0);
+    for (size_t at = offset; at < offset + count * BLOCK && at < SIZE; at += 4096)
+        cached += found[at / (size_t)getpagesize()] & 1;
+    munmap(map, SIZE);
+    return cached;
+}
+
+static void only_the_first_large_read_bypasses_the_cache(void **state)
+{
+    struct direct_io probe = {0};
+    const int fd = posix_file_fd(file);
+    size_t got = 0;
+    (void)state;
+    write_and_compare(0, SIZE);
+    assert_int_equal(posix_file_sync(file), OK);
+    assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
+    if (!direct_io_would_read(&probe, fd, 0, SIZE))
+        skip(); /* another file system than ext4 and XFS, or Linux before 6.5 */
+    assert_int_equal(posix_file_read_now(file, 1001, found, BLOCK, &got), ERR_AGAIN);
+    assert_int_equal(read_blocks(1001, 8), 0);
+    assert_int_equal(read_blocks(1001 + 8 * (BLOCK + HEAD), 8), 0);
+    assert_int_equal(read_blocks(1001, 8), 8 * BLOCK / 4096);
+    assert_int_equal(read_blocks(5 * MIB, 1), BLOCK / 4096);
+    write_and_compare(8 * MIB + 5, 100);
+    assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0); /* the dirty page stays */
+    read_blocks(8 * MIB, 4);
+    read_blocks(SIZE - (size_t)3 * BLOCK - 1000, 4); /* the last one is short */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_range_changes_only_its_bytes),
         cmocka_unit_test(small_files_stay_in_the_cache),
+        cmocka_unit_test(only_the_first_large_read_bypasses_the_cache),
     };
     return cmocka_run_group_tests(tests, begin, end);
 }
