@@ -6,6 +6,7 @@ core_sources += files(
   'local_locks.c',
   'moment.c',
   'options.c',
+  'read_order.c',
   'read_window.c',
   'recent_names.c',
   'refs.c',

@@ -65,6 +65,11 @@ static uint32_t share_of(const struct read_window *window, const struct read_str
     return (READ_WINDOW_MOST + active - 1) / active;
 }
 
+uint32_t read_window_pieces(const struct read_window *window)
+{
+    return READ_WINDOW_LEAST + window->growth;
+}
+
 uint32_t read_window_read(struct read_window *window, const struct fs_op *read, int64_t version,
                           uint64_t now_ns)
 {
@@ -80,7 +85,7 @@ uint32_t read_window_read(struct read_window *window, const struct fs_op *read, 
         return read->offset == 0 && read->length == FS_IO_MAX ? READ_WINDOW_LEAST : 0;
     }
     return (uint32_t)least(least(earned(stream), share_of(window, stream)),
-                           READ_WINDOW_LEAST + window->growth);
+                           read_window_pieces(window));
 }
 
 /* RW1 */
@@ -97,6 +102,6 @@ void read_window_fetched(struct read_window *window, uint64_t asked_ns, uint64_t
     window->fetched_ns = now_ns;
     if (took > 3 * window->quickest_ns + QUEUE_NS)
         window->growth -= window->growth > 0;
-    else if (awaited && READ_WINDOW_LEAST + window->growth < READ_WINDOW_MOST)
+    else if (awaited && read_window_pieces(window) < READ_WINDOW_MOST)
         window->growth++;
 }

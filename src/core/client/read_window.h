@@ -28,7 +28,9 @@ struct read_window {
  * should be there or under way. */
 uint32_t read_window_read(struct read_window *window, const struct fs_op *read, int64_t version,
                           uint64_t now_ns);
-/* A whole piece has arrived. `awaited`: a program was waiting for it. */
+/* The window of a single stream. */
+uint32_t read_window_pieces(const struct read_window *window);
+/* A piece has arrived, or a large part of one. `awaited`: a program was waiting for it. */
 void read_window_fetched(struct read_window *window, uint64_t asked_ns, uint64_t now_ns,
                          bool awaited);
 

@@ -16,9 +16,10 @@
  *       volume, at the moment of its answer.
  *   A2  What is known is forgotten when the kernel has to drop attributes; and it is not taken
  *       from an answer to what was asked for before that.
- *   A3  A file that is read in order is read ahead, as far as read_window.h says. Such a piece goes
- *       when it has been read to its end.
+ *   A3  A file that is read in order is read ahead, as far as read_window.h says, and so are the
+ *       files that follow it (siblings.h). Such a piece goes when it has been read to its end.
  *   A4  Small files that were read whole are kept, KEPT_BYTES of them; older ones make room.
+ *       A piece that was fetched ahead is spared once in that, so it lasts until it is read.
  *   A5  An open file that shows a token (own_version.h) gets only what came with that token: the
  *       inode may hold another side's version by now.
  *   A6  A merge can change contents and leave the version, because it replays this side's last
@@ -42,7 +43,7 @@
 #define FETCHES       READ_WINDOW_MOST
 #define FETCHES_USUAL 8u /* at once, unless a file's window is larger */
 #define SPARE_MOST    4u
-#define SMALL         (128u << 10)
+#define SMALL         READ_ORDER_SMALL
 #define KEPT_BYTES    (32u << 20)
 #define SLACK_NS      UINT64_C(1000000) /* between the promise's being reckoned and our clock */
 
@@ -67,6 +68,7 @@ struct piece {
     uint8_t *data; /* NULL: nothing */
     uint32_t length;
     bool finished; /* read to its end, and kept for a read that begins in the piece before */
+    bool spared;   /* A4 */
     struct stamp token;
 };
 
@@ -225,8 +227,12 @@ static void keep(struct ahead *ahead, const struct piece *piece)
 {
     struct piece *place = place_of(ahead, piece->ino, piece->index);
     drop(ahead, place);
-    for (uint32_t i = 0; i < PIECES && ahead->kept + piece->length > KEPT_BYTES; i++)
-        drop(ahead, &ahead->pieces[ahead->hand++ & (PIECES - 1)]);
+    while (ahead->kept + piece->length > KEPT_BYTES) {
+        struct piece *victim = &ahead->pieces[ahead->hand++ & (PIECES - 1)];
+        if (!victim->spared)
+            drop(ahead, victim);
+        victim->spared = false;
+    }
     *place = *piece;
     ahead->kept += piece->length;
 }
@@ -237,7 +243,7 @@ static void keep_small(struct ahead *ahead, const struct call *call)
     const struct fs_op *op = &call->request.op;
     const struct fs_result *result = &call->request.result;
     if (op->offset != 0 || result->length != result->attr.size || result->length == 0 ||
-        result->length > SMALL || !known_of(ahead, op->ino))
+        result->length > SMALL)
         return;
     uint8_t *data = memory_new(ahead, result->length);
     memcpy(data, call->request.into, result->length);
@@ -267,11 +273,14 @@ static void revalidate_listed(struct ahead *ahead, const struct call *call)
 void ahead_note(struct call *call)
 {
     struct ahead *ahead = call->mount->ahead;
+    const struct fs_op *op = &call->request.op;
     know(ahead, &call->request, &call->request.result.attr, call->kernel.began);
-    if (call->request.op.code == FS_READDIR && call->request.err == OK)
+    if (op->code == FS_READDIR && call->request.err == OK)
         revalidate_listed(ahead, call);
-    if (call->request.op.code == FS_READ && call->request.err == OK)
-        keep_small(ahead, call);
+    if (op->code != FS_READ || call->request.err != OK || !known_of(ahead, op->ino))
+        return;
+    keep_small(ahead, call);
+    siblings_read(ahead->mount, op->ino, op->offset + op->length);
 }
 
 /* --- reading ahead --- */
@@ -349,10 +358,13 @@ static bool answer(struct ahead *ahead, struct call *call)
            &(struct read_reply){{{piece->data + at, within}, {last->data, beyond}},
                                 {owner_of(piece->data), owner_of(last->data)}},
            piece->token);
-    if (beyond && last->finished)
+    const bool ends_file = end == known->size && end > SMALL,
+               ends_piece = ends_file || end >= border;
+    if (beyond && (last->finished || ends_file))
         drop(ahead, last);
-    piece->finished |= end >= border;
-    if (end >= border && !is_reached_from_before(ahead, piece))
+    piece->spared &= known->size > SMALL;
+    piece->finished |= ends_piece;
+    if (ends_piece && !is_reached_from_before(ahead, piece))
         drop(ahead, piece);
     return true;
 }
@@ -384,7 +396,7 @@ static void fetched(struct fetch *fetch)
     const struct fs_result *result = &fetch->request.result;
     struct call *waiting = fetch->waiting;
     uint64_t ino = fetch->ino, index = fetch->index;
-    if (fetch->request.err == OK && result->length == PIECE)
+    if (fetch->request.err == OK && result->length >= PIECE / 4)
         read_window_fetched(&ahead->window, fetch->asked_ns, now_ns(ahead), waiting != NULL);
     know(ahead, &fetch->request, &result->attr, fetch->began);
     if (fetch->request.err == OK && result->length > 0)
@@ -393,6 +405,7 @@ static void fetched(struct fetch *fetch)
                                     .term = term_of(ahead, ino, fetch->began),
                                     .version = fs_version_tag(&result->attr),
                                     .token = result->version.token,
+                                    .spared = true,
                                     .data = fetch->request.into,
                                     .length = (uint32_t)result->length});
     else
@@ -417,7 +430,7 @@ static void fetch_done(struct request *request)
     fetched(request->ctx);
 }
 
-/* A piece of PIECE bytes, or the first one, of fewer. */
+/* A piece of PIECE bytes, or the last one, of fewer. */
 static void start(struct ahead *ahead, struct fetch *fetch, struct piece piece)
 {
     struct request *request = &fetch->request;
@@ -459,18 +472,41 @@ void ahead_renew(struct ahead *ahead, uint64_t ino)
         start(ahead, fetch, (struct piece){.ino = ino, .length = PIECE});
 }
 
-bool ahead_small(struct ahead *ahead, uint64_t ino)
+uint64_t ahead_window_bytes(const struct ahead *ahead, uint32_t readers)
+{
+    const uint64_t own = (uint64_t)read_window_pieces(&ahead->window) * PIECE;
+    const uint64_t share = (uint64_t)READ_WINDOW_MOST * PIECE / readers;
+    return own < share ? own : share;
+}
+
+/* Without a promise, it is validated when its file is opened. */
+static bool has_or_awaits(struct ahead *ahead, uint64_t ino, uint64_t index)
 {
     const struct known *known = known_of(ahead, ino);
-    const struct piece *piece = piece_of(ahead, ino, 0);
-    if (fetch_of(ahead, ino, 0) || (known ? is_current(piece, known) : piece && !piece->token.time))
-        return true;
-    struct fetch *fetch = free_fetch(ahead, 1);
-    if (!fetch || !agent_ready(ahead->mount->agent) || ahead->mount->severed ||
-        ahead->mount->closing)
-        return false;
-    start(ahead, fetch, (struct piece){.ino = ino, .length = SMALL});
-    return true;
+    const struct piece *piece = piece_of(ahead, ino, index);
+    return fetch_of(ahead, ino, index) ||
+           (known ? is_current(piece, known) : piece && !piece->token.time);
+}
+
+uint64_t ahead_prefetch(struct ahead *ahead, const struct planned_file *file, uint64_t offset,
+                        uint64_t most)
+{
+    if (!agent_ready(ahead->mount->agent) || ahead->mount->severed || ahead->mount->closing)
+        return 0;
+    for (uint64_t index = (offset + PIECE - 1) / PIECE; index * PIECE < file->size; index++) {
+        const uint64_t rest = file->size - index * PIECE;
+        const uint32_t length = rest < PIECE ? (uint32_t)rest : PIECE;
+        if (!has_or_awaits(ahead, file->ino, index)) {
+            struct fetch *fetch = free_fetch(ahead, FETCHES);
+            if (!fetch)
+                return 0;
+            start(ahead, fetch, (struct piece){.ino = file->ino, .index = index, .length = length});
+        }
+        if (length >= most)
+            return 0;
+        most -= length;
+    }
+    return most;
 }
 
 /* A3 */
@@ -502,5 +538,7 @@ bool ahead_read(struct call *call)
     const bool taken = answer(ahead, call) || await_piece(ahead, call, op->offset / PIECE);
     if (window)
         read_on(ahead, ino, next, window);
+    if (known) /* without promises, what is fetched ahead cannot be used */
+        siblings_read(ahead->mount, ino, next);
     return taken;
 }

@@ -125,6 +125,7 @@ static void handle_closed(uv_handle_t *handle)
     twins_free(&mount->order.twins);
     hash_free(&mount->overlay.former);
     ahead_free(mount->ahead);
+    read_order_free(&mount->read_order);
     renewals_free(mount->renewals);
     pool_free(mount->pool);
     resume_free(mount);

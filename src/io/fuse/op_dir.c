@@ -96,10 +96,10 @@ static uint32_t fill(struct call *call, bool plus, size_t *size)
         if (!is_dots(result->entries[i].name))
             replay_shown(call->mount, call->node, result->entries[i].name, &result->entries[i].attr,
                          false);
-        if (call->mount->ahead && (call->request.op.flags & FS_READDIR_PLUS))
-            siblings_listed(call->mount, &result->entries[i].attr);
         *size += took;
     }
+    if (call->mount->ahead)
+        siblings_listed(call, i);
     return i;
 }
 

@@ -10,6 +10,7 @@
 #include <linux/fuse.h>
 #include <uv.h>
 
+#include "core/client/read_order.h"
 #include "core/client/transaction/editions.h"
 #include "core/fs/stat.h"
 #include "io/fuse/accessed.h"
@@ -177,7 +178,7 @@ struct mount {
     struct settlings settlings; /* see settled.c */
     struct unpublished unpublished;
     struct ahead *ahead; /* NULL: not shared */
-    struct siblings siblings;
+    struct read_order read_order;
     struct renewals *renewals; /* NULL: what was recalled is asked for when it is wanted */
     uint32_t recalls;          /* under way */
     struct mount_status status;

@@ -1,26 +1,21 @@
 /* SPDX-License-Identifier: MIT
  *
- * siblings.h: small files that are read in the order in which they were listed. The law is in
- * siblings.c.
+ * siblings.h: read-ahead across files. core/client/read_order.h predicts the files, and ahead.h
+ * fetches and validates their data. Only for mounts that have `ahead`.
  */
 #ifndef PACTFS_IO_FUSE_SIBLINGS_H
 #define PACTFS_IO_FUSE_SIBLINGS_H
 
 #include "core/fs/fs.h"
 
-#define SIBLINGS 8192u /* a power of two */
-
+struct call;
 struct mount;
 
-struct siblings {
-    uint64_t inos[SIBLINGS];      /* in their order, around */
-    uint32_t places[SIBLINGS];    /* of an inode, by its hash: one more than where it is */
-    uint32_t next, opened, steps; /* steps: in a row, one behind the other */
-};
-
-/* A listing has told of this. */
-void siblings_listed(struct mount *mount, const struct fs_attr *attr);
-/* A file was opened, to be read. */
+/* The kernel gets the first `count` entries of this READDIR. */
+void siblings_listed(const struct call *call, uint32_t count);
+/* A file was opened for reading, and the kernel has none of its pages. */
 void siblings_opened(struct mount *mount, uint64_t ino);
+/* The kernel has asked for the file's bytes up to `end`. */
+void siblings_read(struct mount *mount, uint64_t ino, uint64_t end);
 
 #endif

@@ -1,5 +1,6 @@
 test('agent refs', executable('agent_refs_test', 'refs_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
 test('agent read window', executable('agent_read_window_test', 'read_window_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
+test('agent read order', executable('agent_read_order_test', 'read_order_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
 test('agent twins', executable('agent_twins_test', 'twins_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
 test('agent editions', executable('agent_editions_test', 'editions_test.c', dependencies: [core_dep, cmocka]), suite: ['unit', 'computing'])
 test('agent', executable('agent_test', 'agent_test.c', dependencies: replica_fixture_dep), suite: ['unit', 'computing'])
