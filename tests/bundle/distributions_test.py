@@ -59,11 +59,13 @@ class Distributions(machines.Case):
     def check_libraries(self):
         """A node maps nothing of the machine but its glibc, and that only where it is new enough."""
         for machine, release in zip(self.all, RELEASES):
+            built = re.search(r'OpenSSL (\d+)\.(\d+)\.\d+ \d', machine.good('grep -aom1 "OpenSSL [0-9.]* [0-9]" /opt/pactfs/lib/libcrypto.so.3'))
+            self.assertGreaterEqual((int(built[1]), int(built[2])), (3, 5))
             for program in ('pactfs', 'etcd'):
                 mapped = set(machine.good(f'''for process in /proc/[0-9]*; do
                     [ "$(readlink $process/exe)" != /opt/pactfs/bin/{program} ] || grep -o '/.*\\.so.*' $process/maps; done''').split())
                 [libc] = [file for file in mapped if '/libc.so' in file]
-                self.assertEqual(libc.startswith('/opt/pactfs/'), release == 11, libc)
+                self.assertEqual(libc.startswith('/opt/pactfs/'), release < 13, libc)
                 for file in mapped:
                     self.assertRegex(file, r'^/opt/pactfs/|/(libc|libm|libdl|libpthread|librt|libresolv|libnss_\w+|libcap|ld-linux[-\w]*)\.so')
 
