@@ -204,20 +204,15 @@ bool direct_io_claim_read(struct direct_io *file, int fd, uint64_t offset, size_
     return true;
 }
 
-static struct env_read *next_read(const struct env_read *read)
-{
-    return read->job.next ? OWNER(read->job.next, struct env_read, job) : NULL;
-}
-
 static void read_through(int direct, uint8_t *buffer, struct env_read *first)
 {
     const uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE), start = first->offset / page * page;
     uint64_t end = 0;
-    for (const struct env_read *read = first; read; read = next_read(read))
+    for (const struct env_read *read = first; read; read = direct_io_next(read))
         end = (read->offset + read->len + page - 1) / page * page;
     INVARIANT(end - start <= HUGE_PAGE);
     const ssize_t got = pread(direct, buffer, end - start, (off_t)start);
-    for (struct env_read *read = first; read && got > 0; read = next_read(read)) {
+    for (struct env_read *read = first; read && got > 0; read = direct_io_next(read)) {
         if (read->offset + read->len > start + (uint64_t)got)
             return;
         memcpy(read->buf, buffer + (read->offset - start), read->len);

@@ -19,7 +19,7 @@
 /* Of an open file; all zero at first. */
 struct direct_io {
     _Atomic uint64_t written_ns; /* when its last large write began */
-    /* Only the loop uses these. */
+    /* Only the env's loop uses these. */
     enum { DIRECT_UNTRIED, DIRECT_SUITS, DIRECT_UNSUITED } reading;
     uint64_t was_read[DIRECT_READ_UNITS / 64];
 };
@@ -40,5 +40,10 @@ bool direct_io_claim_read(struct direct_io *file, int fd, uint64_t offset, size_
 /* On a worker. Fills reads that lie in order within one claimed range, and are linked by job.next.
  * Those that it could not fill keep a `got` of 0, and have to go through the page cache. */
 void direct_io_read(int fd, struct env_read *first);
+
+static inline struct env_read *direct_io_next(const struct env_read *read)
+{
+    return read->job.next ? OWNER(read->job.next, struct env_read, job) : NULL;
+}
 
 #endif

@@ -98,6 +98,11 @@ int posix_file_fd(const struct env_file *file)
     return file->fd;
 }
 
+struct direct_io *posix_file_direct(struct env_file *file)
+{
+    return &file->direct_io;
+}
+
 void posix_file_close(struct env_file *file)
 {
     close(file->fd);
@@ -173,11 +178,6 @@ enum err posix_file_read_now(struct env_file *file, uint64_t offset, void *buf, 
         return errno == EAGAIN || errno == ENOSYS ? ERR_AGAIN : failed();
     *got = (size_t)n;
     return OK;
-}
-
-bool posix_file_claim_direct_read(struct env_file *file, uint64_t offset, size_t len)
-{
-    return direct_io_claim_read(&file->direct_io, file->fd, offset, len);
 }
 
 /* --- writing --- */

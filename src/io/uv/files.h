@@ -17,8 +17,7 @@ enum err posix_file_read(struct env_file *file, uint64_t offset, void *buf, size
                          size_t *got);
 enum err posix_file_read_now(struct env_file *file, uint64_t offset, void *buf, size_t len,
                              size_t *got);
-/* As direct_io_claim_read of direct.h. */
-bool posix_file_claim_direct_read(struct env_file *file, uint64_t offset, size_t len);
+struct direct_io *posix_file_direct(struct env_file *file); /* for direct.h */
 enum err posix_file_write(struct env_file *file, uint64_t offset, const struct env_iov *iov,
                           int count);
 enum err posix_file_sync(struct env_file *file);

@@ -7,7 +7,7 @@
  * fetch the pages, and tells the loop. liburing is the kernel authors' own small library for it;
  * its memory barriers are not for us to write a second time. Where the kernel does not let us
  * (io_uring_disabled, seccomp, RLIMIT_MEMLOCK, an old kernel), for whatever a ring refuses, and for
- * long reads, a worker reads. It takes adjacent reads that bypass the page cache as one (direct.h).
+ * long reads, a worker reads.
  *
  * Definitions
  *   waiting    begun, and not yet in the ring
@@ -26,11 +26,10 @@
 #include <stdlib.h>
 
 #include "core/base/assert.h"
-#include "io/uv/direct.h"
 #include "io/uv/files.h"
+#include "io/uv/read_runs.h"
 
 #define RING_SIZE 128u
-#define RUN_GAP   (16u << 10) /* bytes between adjacent reads, for the heads of records */
 
 struct reads {
     struct env *env;
@@ -42,6 +41,7 @@ struct reads {
     uint32_t handles; /* not yet closed */
     uint32_t in_flight;
     struct env_job *waiting, **waiting_end;
+    struct read_runs runs;
 };
 
 static struct env_read *read_of(struct env_job *job)
@@ -71,59 +71,6 @@ static void read_by_worker(struct reads *reads, struct env_read *read)
     read->job.run = worker_run;
     read->job.done = worker_done;
     reads->env->ops->submit(reads->env, &read->job);
-}
-
-/* Adjacent reads of one file, linked by job.next. */
-struct run {
-    struct env_job job;
-    struct env_read *first;
-};
-
-static void run_on_worker(struct env_job *job)
-{
-    struct env_read *first = OWNER(job, struct run, job)->first;
-    direct_io_read(posix_file_fd(first->file), first);
-    for (struct env_job *part = &first->job; part; part = part->next)
-        worker_run(part);
-}
-
-static void run_done(struct env_job *job)
-{
-    struct run *run = OWNER(job, struct run, job);
-    for (struct env_job *part = &run->first->job, *next = NULL; part; part = next) {
-        next = part->next;
-        worker_done(part);
-    }
-    free(run);
-}
-
-static bool goes_on(const struct env_read *first, const struct env_read *last,
-                    const struct env_read *next)
-{
-    const uint64_t end = last->offset + last->len;
-    return next->file == first->file && !next->got && next->offset >= end &&
-           next->offset - end <= RUN_GAP &&
-           next->offset + next->len - first->offset <= DIRECT_READ_MOST;
-}
-
-/* Starts the first waiting reads as one direct read. False: they are not worth it. */
-static bool start_run(struct reads *reads)
-{
-    struct env_read *first = read_of(reads->waiting), *last = first;
-    while (last->job.next && goes_on(first, last, read_of(last->job.next)))
-        last = read_of(last->job.next);
-    const uint64_t len = last->offset + last->len - first->offset;
-    if (first->got || len < DIRECT_READ_LEAST || len > DIRECT_READ_MOST ||
-        !posix_file_claim_direct_read(first->file, first->offset, len))
-        return false;
-    reads->waiting = last->job.next;
-    if (!reads->waiting)
-        reads->waiting_end = &reads->waiting;
-    last->job.next = NULL;
-    struct run *run = zalloc(sizeof *run);
-    *run = (struct run){{.run = run_on_worker, .done = run_done}, first};
-    reads->env->ops->submit(reads->env, &run->job);
-    return true;
 }
 
 /* --- by the ring --- */
@@ -182,13 +129,7 @@ static void take_answers(struct reads *reads)
 static void fill_ring(struct reads *reads)
 {
     while (reads->waiting && reads->in_flight < RING_SIZE) {
-        if (start_run(reads))
-            continue;
         struct env_read *read = take_waiting(reads);
-        if (read->len > READS_RING_MOST) {
-            read_by_worker(reads, read);
-            continue;
-        }
         struct io_uring_sqe *sqe = io_uring_get_sqe(&reads->ring);
         INVARIANT(sqe != NULL); /* U1 */
         io_uring_prep_read(sqe, posix_file_fd(read->file), (char *)read->buf + read->got,
@@ -279,11 +220,13 @@ void reads_free(struct reads *reads)
 void reads_start(struct reads *reads, struct env_read *read)
 {
     INVARIANT(read->done);
+    if (read_runs_take(&reads->runs, reads->env, read))
+        return;
     read->got = 0;
     read->err = OK;
     if (!reads->tried)
         start(reads);
-    if (reads->usable)
+    if (reads->usable && read->len <= READS_RING_MOST)
         append(reads, read);
     else
         read_by_worker(reads, read);

@@ -13,6 +13,7 @@
 
 #include "core/base/assert.h"
 #include "io/uv/env_uv.h"
+#include "io/uv/read_runs.h"
 #include "io/uv/reads.h"
 #include "io/uv/thread.h"
 #include "io/uv/thread_pool.h"
@@ -52,6 +53,7 @@ struct strand {
     struct env_ops ops;
     struct env *main;
     struct thread_pool *workers;
+    struct read_runs read_runs;
     struct mailbox *to_main;
     uv_async_t wake; /* at home: there are tasks */
     atomic_bool recalled;
@@ -322,6 +324,8 @@ static void ring_read_done(struct env_read *inner)
 static void read_later(struct env *env, struct env_read *read)
 {
     struct strand *s = strand_of(env);
+    if (read_runs_take(&s->read_runs, env, read))
+        return;
     read->job = (struct env_job){.run = read_now, .done = read_done};
     read->got = 0;
     if (s->detached || read->len > READS_RING_MOST) {
@@ -502,7 +506,7 @@ struct strand *strand_new(struct env *main, uint32_t workers)
 bool strand_is_idle(struct strand *strand)
 {
     INVARIANT(!strand->detached);
-    return !strand->pending && !count_tasks(strand);
+    return !strand->pending && !strand->read_runs.first && !count_tasks(strand);
 }
 
 static void closed(uv_handle_t *handle)

@@ -16,6 +16,7 @@
 #include "io/uv/direct.h"
 #include "io/uv/env_uv.h"
 #include "io/uv/files.h"
+#include "io/uv/strand.h"
 
 #define MIB  ((size_t)1 << 20)
 #define SIZE (10 * MIB)
@@ -90,14 +91,16 @@ static void arrived(struct env_read *read)
     read->done = NULL;
 }
 
-/* As a store reads so many blocks. Returns how many of their pages are cached afterwards. */
+/* As the store of a cell's volume reads so many blocks, on its strand. Returns how many of their pages are cached afterwards. */
 static size_t read_blocks(size_t offset, size_t count)
 {
     struct env_read reads[8];
     uv_loop_t loop;
-    struct env *env = NULL;
+    struct env *main_env = NULL;
     uv_loop_init(&loop);
-    assert_int_equal(env_uv_new(&loop, &env), OK);
+    assert_int_equal(env_uv_new(&loop, &main_env), OK);
+    struct strand *strand = strand_new(main_env, 2);
+    struct env *env = strand_env(strand);
     memset(found, 0, SIZE);
     for (size_t i = 0; i < count; i++) {
         reads[i] = (struct env_read){.file = file,
@@ -107,10 +110,12 @@ static size_t read_blocks(size_t offset, size_t count)
                                      .done = arrived};
         env->ops->file_read_later(env, &reads[i]);
     }
-    uv_run(&loop, UV_RUN_DEFAULT);
+    while (!strand_is_idle(strand))
+        uv_run(&loop, UV_RUN_ONCE);
     for (size_t i = 0; i < count; i++)
         assert_null(reads[i].done);
-    env_uv_free(env);
+    strand_free(strand);
+    env_uv_free(main_env);
     uv_run(&loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&loop), 0);
     void *map = mmap(NULL, SIZE, PROT_READ, MAP_SHARED, posix_file_fd(file), 0);
