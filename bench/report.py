@@ -110,6 +110,7 @@ def kubernetes(options: argparse.Namespace) -> list[str]:
 
 SECTIONS: dict[str, Callable[[argparse.Namespace], list[str]]] = {
     THROUGHPUT: throughput.beside_peers, DISTANCE: throughput.distant, 'Parallel clients': throughput.parallel,
+    'Large files with ordinary tools': throughput.large_files,
     AGED: throughput.aged, 'A noisy neighbour': throughput.neighbour, 'A large volume and its repair': throughput.large_volume,
     'Throughput of other presets': throughput.presets, 'Repeated work': throughput.repeated,
     **{one.heading: functools.partial(measured, one) for one in MEASUREMENTS}, CLAIMS.heading: kubernetes}

@@ -42,6 +42,8 @@ REPEATED = {'reread_stream': 'reread a large file, MB/s', 'reread_random': 'at r
             'sqlite_commits': 'SQLite commits/s'}
 COSTS = {'write_stream_cpu': 'processor seconds/GB written', 'read_stream_cold_cpu': 'processor seconds/GB read'}
 PARALLEL = {'create': 'create and sync, files/s', 'write': 'write, MB/s', 'read': "read another client's files, MB/s"}
+LARGE_FILES = {'write_1m': '`dd bs=1M`', 'write_64k': '`dd bs=64k`', 'write_8k': '`dd bs=8k`', 'cp': '`cp`', 'tar': '`tar -c`', 'writers': '16 writers',
+               'read_cold': 'cold read', 'photos': 'cold `cat` of photos', 'readers': '16 readers'}
 AGED = {'read_fresh': 'ageing: read a fresh file, MB/s', 'read_aged': 'ageing: read it after random writes, MB/s'}
 NEIGHBOUR = {'alone_ms': 'alone, median ms', 'beside_ms': 'beside the stream, median ms', 'beside_p95_ms': 'beside the stream, 95th percentile ms',
              'stream': 'the stream meanwhile, MB/s'}
@@ -49,7 +51,7 @@ GROWN = {'create': 'create and write, files/s', 'save': 'write, fsync, rename, f
          'remove': 'remove, files/s'}
 
 
-def output_of(options: argparse.Namespace, name: str, system: str, command: list[str]) -> list[str]:
+def output_of(options: argparse.Namespace, name: str, system: str, command: list[str], data: Path) -> list[str]:
     """One benchmark on a fresh set-up of one system. Its output is stored when it has succeeded, for --resume."""
     stored: Path = options.work / f'{name}.{system}.txt'
     if options.resume and stored.exists():
@@ -57,7 +59,7 @@ def output_of(options: argparse.Namespace, name: str, system: str, command: list
     stored.unlink(missing_ok=True)
     contract, program = ('strong', options.release) if system == RELEASE else (system, options.pactfs)
     lines = []
-    with (tempfile.TemporaryDirectory(dir=options.work, ignore_cleanup_errors=True) as folder,
+    with (tempfile.TemporaryDirectory(dir=data, ignore_cleanup_errors=True) as folder,
           subprocess.Popen([sys.executable, command[0], contract, folder, program, *command[1:]],
                            cwd=TOP, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as process):
         while line := next_line(process):
@@ -85,12 +87,13 @@ def available(options: argparse.Namespace, systems: Iterable[str]) -> list[str]:
     return [system for system in systems if (system != RELEASE or options.release) and system not in options.without]
 
 
-def measure(options: argparse.Namespace, name: str, commands: dict[str, list[str]], once: bool = False) -> Results:
+def measure(options: argparse.Namespace, name: str, commands: dict[str, list[str]], once: bool = False, data: Path | None = None) -> Results:
+    """`data`: where the systems keep theirs, if not in the working folder."""
     results: Results = collections.defaultdict(list)
     for number in range(1 if once else options.rounds):
         for system in available(options, commands)[::-1 if number % 2 else 1]:
             os.sync()
-            for line in output_of(options, f'{name}.{number + 1}', system, commands[system]):
+            for line in output_of(options, f'{name}.{number + 1}', system, commands[system], data or options.work):
                 results[system, line.split()[0]].append(float(line.split()[1]))
     return results
 
@@ -167,6 +170,17 @@ def parallel(options: argparse.Namespace) -> list[str]:
     command = ['bench/parallel.py', f'--large={2 * options.sizes.large_mib}', f'--seconds={2 * options.sizes.seconds}']
     return [f'`bench/parallel.py`: the sum of 16 processes on four mounts, each in its own directory; {rounds(options)}.',
             table(measure(options, 'parallel', dict.fromkeys(COMPARED, command)), PARALLEL, COMPARED)]
+
+
+def large_files(options: argparse.Namespace) -> list[str]:
+    large = 2 * options.sizes.large_mib
+    commands = dict.fromkeys(COMPARED, ['bench/large_files.py', f'--large={large}'])
+    rows = {name: f'{label}, MB/s' for name, label in LARGE_FILES.items()}
+    rows |= {f'{name}_cpu': f'{label}, processor seconds/GB' for name, label in LARGE_FILES.items()}
+    return [f'`bench/large_files.py`; {rounds(options)}. Each workload moves {large} MiB, and writes include their `fsync`.\n'
+            'The photos have 0.3 to 3 MB. The 16 streams use four mounts. On the disk:',
+            table(measure(options, 'large', commands), rows, COMPARED), 'On tmpfs, where only the software counts:',
+            table(measure(options, 'large-tmpfs', commands, data=Path('/dev/shm')), rows, COMPARED)]
 
 
 def aged(options: argparse.Namespace) -> list[str]:
