@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * oplog.h: positions in a volume's log of operations, and the one function that compares two.
+ * oplog.h: positions in a volume's log of operations, and the one function that tells whether
+ * one includes another.
  *
  * A timestamp alone is no position. A deposed primary whose clock was ahead leaves records that are
  * later than those of its successor, and a node and its clone can issue equal ones. So a position

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
- * private.h: every file of the engine includes this. It is state.h, and the compiler's rule that
- * positions in the log are compared only by oplog_compare. The log's own files, oplog.c and
- * window.c, are the exception.
+ * private.h: state.h, and the compiler's rule that positions in the log are compared only through
+ * oplog.h. All files of the engine include this, except the log's own (oplog.c and window.c),
+ * quorum/votes.c and those of active/.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_PRIVATE_H
 #define PACTFS_REPLICA_PRIMARY_PRIVATE_H

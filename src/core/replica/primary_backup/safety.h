@@ -22,22 +22,25 @@
  *   SP6  One primary serves. A backup becomes a candidate only when the primary's lease has ended.
  *        A new primary serves only when all of its log is committed. (assert_candidacy,
  *        assert_settled; OV3, OV4)
- *   SP7  Client leases. No change is committed while a lease of an earlier term may last.
- *        (clients/lease_horizon.h; OV5, OV6, OV10)
+ *   SP7  Client leases. No new change is made while a lease of an earlier term may last, except
+ *        those that a lease's holder writes back. (clients/lease_horizon.h; OV5, OV6, OV10)
  *
  * Why an acknowledged write survives a view change. A client is answered only when its record is
  * committed, and while the primary serves (clients/serve.c, may_answer). All members hold the
  * record then, and so do all that a pending proposal would add (SP2, SP3). A later member has it
- * when it is admitted (SP4). No member truncates its log: only a replica that has left the view is
- * overwritten (asked.c, may_copy_from; OV8). So every member of every later view holds the record
- * (SP1), among them the next primary (SP5). The old primary answers nothing more, neither reads nor
- * writes, because its lease has ended or it has given it up (SP6).
+ * when it is admitted (SP4). No member truncates its log: a replica is overwritten only while it
+ * joins (asked.c, may_copy_from), and the primary lets only one join that no longer counts (join.c;
+ * OV8). So every member of every later view holds the record (SP1), among them the next primary
+ * (SP5). The old primary answers nothing more, neither reads nor writes, because its lease has ended
+ * or it has given it up (SP6).
  *
  * The exceptions are recorded in the view as a *lapse*. One is a rescue by an administrator. The
- * other needs `durable = on-fsync`: a member that has restarted, and reaches none that has not,
+ * other comes with `durable = on-fsync`: a member that has restarted, and reaches none that has not,
  * goes on without what was not synced (durability.c, M4). A disk image or a clone breaks the
  * assumption that a member keeps what it has acknowledged. fence.h turns such a replica into one
- * that has forgotten, and replica/succession.h judges what is left.
+ * that has forgotten, and replica/succession.h judges what is left. A replica that cannot tell
+ * whether a view names it or its clone counts as having forgotten too. If it then reaches no other
+ * member, it records a lapse although it may have lost nothing.
  *
  * Where replicas vote, quorum/voting.c has the counterparts of SP1 and SP3 to SP6.
  */
