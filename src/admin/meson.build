@@ -26,6 +26,7 @@ cli_sources += files(
   'start.c',
   'table.c',
   'tree.c',
+  'tree_ask.c',
   'unit.c',
   'volume_state.c',
   'wait.c',

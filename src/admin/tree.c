@@ -64,25 +64,15 @@ static void take(struct tree_rows *rows, const char *path, const json_t *told)
     tree_add(rows, &row);
 }
 
-json_t *tree_ask(const struct cell_home *home, int timeout_ms, struct tree_rows *out)
+struct tree_rows tree_decode(json_t *answer)
 {
-    json_t *answer = cell_ask(home, cell_request("tree", NULL, NULL), timeout_ms);
-    const bool is_old = refusal_is_unknown(answer);
-    *out = (struct tree_rows){};
-    if (is_old) { /* then no volume has a path but its name */
-        json_decref(answer);
-        answer = cell_ask(home, cell_request("names", NULL, NULL), timeout_ms);
-    }
-    if (!answer_ok(answer))
-        return answer;
+    struct tree_rows rows = {.current = !json_is_false(json_object_get(answer, "current"))};
+    json_t *paths = json_object_get(answer, "paths"), *told;
     const char *path;
-    json_t *told;
-    json_object_foreach(json_object_get(answer, is_old ? "volumes" : "paths"), path, told)
+    json_object_foreach(paths ? paths : json_object_get(answer, "volumes"), path, told)
     {
-        take(out, path, told);
+        take(&rows, path, told);
     }
-    tree_sort(out);
-    out->current = !json_is_false(json_object_get(answer, "current"));
-    json_decref(answer);
-    return NULL;
+    tree_sort(&rows);
+    return rows;
 }

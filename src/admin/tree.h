@@ -22,8 +22,11 @@ struct tree_rows {
     bool current; /* the node that told it reaches the registry */
 };
 
-/* NULL, or a refusal, which the caller owns; *out is empty then. Malformed rows are left out. */
+/* NULL, or a refusal, which the caller owns; *out is empty then. */
 json_t *tree_ask(const struct cell_home *home, int timeout_ms, struct tree_rows *out);
+/* Reads a positive answer to "tree" or "names", which may be any JSON and is not changed.
+ * Malformed rows are left out. */
+struct tree_rows tree_decode(json_t *answer);
 /* Appends a row, which tree_sort puts in its place. */
 void tree_add(struct tree_rows *rows, const struct tree_row *row);
 void tree_sort(struct tree_rows *rows);

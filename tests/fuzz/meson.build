@@ -4,6 +4,7 @@ wire_samples_dep = declare_dependency(sources: files('../unit/wire/samples.c'),
 rule_files_dep = declare_dependency(sources: files('../unit/rule/files.c'), dependencies: core_dep)
 doors_dep = declare_dependency(sources: files('../../src/dashboard/doors.c'), dependencies: cell_dep)
 export_files_dep = declare_dependency(sources: files('../../src/doctor/export_files.c'), dependencies: [core_dep, jansson])
+tree_dep = declare_dependency(sources: files('../../src/admin/tree.c'), dependencies: cell_dep)
 fuzz_targets = {
   'record': [core_dep, '200000'], 'index': [core_dep, '200000'], 'contract': [core_dep, '100000'], 'saved': [core_dep, '200000'],
   'fs': [core_dep, '250000'], 'store': [sim_dep, '1000'], 'gaps': [sim_dep, '500'],
@@ -26,6 +27,7 @@ fuzz_targets = {
   'unsaved': [mount_dep, '100000'], 'backup_keys': [core_dep, '20000'], 'events': [core_dep, '100000'],
   'dashboard': [doors_dep, '200000'], 'byzantine': [sim_dep, '200000'],
   'figures': [core_dep, '200000'], 'wire': [wire_samples_dep, '1000000'], 'where': [cell_dep, '100000'],
+  'tree': [tree_dep, '50000'],
 }
 foreach name, about : fuzz_targets
   exe = executable(name + '_fuzz', name + '.c', 'driver.c', dependencies: about[0])
