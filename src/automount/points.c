@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "admin/dry_run.h"
+#include "admin/hint.h"
 #include "admin/wait.h"
 #include "automount/space.h"
 #include "core/base/assert.h"
@@ -68,6 +69,14 @@ static void program_of(const char *process, char name[HOME_PATH_MAX])
     snprintf(name, HOME_PATH_MAX, "%s", slash ? slash + 1 : "");
 }
 
+/* Its words, each ended by a NUL; the caller's, by free. NULL: the process has ended. */
+static char *command_line(pid_t pid, size_t *length)
+{
+    char path[64];
+    (void)snprintf(path, sizeof path, "/proc/%d/cmdline", pid);
+    return whole_file_read(path, length);
+}
+
 bool space_serves(const struct space_point *point)
 {
     char process[24], path[64], ours[HOME_PATH_MAX], its[HOME_PATH_MAX];
@@ -79,8 +88,7 @@ bool space_serves(const struct space_point *point)
         return false;
     program_of("self", ours);
     program_of(process, its);
-    snprintf(path, sizeof path, "/proc/%s/cmdline", process);
-    char *words = whole_file_read(path, &length);
+    char *words = command_line(point->pid, &length);
     size_t first = words ? strlen(words) + 1 : 0;
     bool names = words && first < length && strcmp(words + first, "names") == 0;
     free(words);
@@ -123,14 +131,52 @@ static bool runs(const struct space_point *point, const char *program)
            its.st_ino == wanted.st_ino;
 }
 
-static int refuse(const char *dir, int error)
+/* The commands that give the tree a new process with the same options. Only a process that a
+ * command has started has --ready-fd; the others belong to a unit. */
+static void print_remount(const struct space_point *point, struct text *commands)
+{
+    size_t length = 0;
+    char *line = command_line(point->pid, &length);
+    const char *cell = NULL;
+    bool by_command = false;
+    text_add(commands, "pactfs umount %s && pactfs mount --all", shell_word(point->dir));
+    for (size_t at = 0, i = 0; at < length; at += strlen(line + at) + 1, i++) {
+        const char *word = line + at;
+        if (strcmp(word, "--cell") == 0)
+            cell = word + strlen(word) + 1;
+        if (strcmp(word, "--ready-fd") == 0 && at + strlen(word) + 1 < length) {
+            by_command = true;
+            at += strlen(word) + 1;                     /* and its value */
+        } else if (i >= 2 && strcmp(word, "--") != 0) { /* after "pactfs names" */
+            text_add(commands, " %s", shell_word(word));
+        }
+    }
+    if (!by_command) {
+        text_clear(commands);
+        text_add(commands, "systemctl restart pactfs-%s%s", cell ? "tree@" : "names",
+                 cell ? shell_word(cell) : "");
+    }
+    free(line);
+}
+
+static int advise_remount(const struct space_point *point)
+{
+    struct text commands = {};
+    print_remount(point, &commands);
+    const int code = complain(
+        "the tree %s is not upgraded: the release that mounted it cannot hand it over. It keeps "
+        "working, but mounts further volumes with that release. When no program uses it, run%s: %s",
+        point->dir, point->user == geteuid() ? "" : " as the user who mounted it",
+        text_string(&commands));
+    text_free(&commands);
+    return code;
+}
+
+static int refuse(const struct space_point *point, int error)
 {
     if (error == EROFS || error == ENOTSUP || error == EPROTO)
-        return complain("the tree %s was mounted by a release that cannot hand it over to this "
-                        "one, so it keeps mounting volumes with that release, and by their names. "
-                        "Unmount it, and mount it again",
-                        dir);
-    return complain("the tree %s keeps its process: %s", dir,
+        return advise_remount(point);
+    return complain("the tree %s keeps its process: %s", point->dir,
                     error == EACCES  ? "it cannot run this program. Install that outside the tree"
                     : error == EBUSY ? "volumes keep being mounted or unmounted. Try again later"
                                      : strerror(error));
@@ -155,7 +201,7 @@ int space_upgrade(const struct arguments *arguments, const struct space_point *p
     if (error == ENOENT && home)
         return EXIT_DONE;
     if (error)
-        return refuse(point->dir, error);
+        return refuse(point, error);
     if (dry_run(arguments))
         return dry_run_report(arguments, NULL, "replace the process of %s with %s", point->dir,
                               program);

@@ -32,6 +32,7 @@ if is_variable('pactfs')
   beside_release = {
     'quorum': [files('../cell/quorum_test.py'), 'Sessions'],
     'absence': files('absence_test.py'),
+    'tree': files('tree_test.py'),
     'mixed_bft': files('mixed_bft_test.py'),
     'upgrade_standby': files('upgrade_standby_test.py'),
     'upgrade': files('upgrade_test.py'),
