@@ -11,9 +11,10 @@
 
 #include "core/base/assert.h"
 #include "core/env/env.h"
+#include "io/uv/wakeup.h"
 
 struct mailbox {
-    uv_async_t wake;
+    struct wakeup wake;
     void (*closed)(void *ctx);
     void *ctx;
     pthread_mutex_t mutex; /* for all below */
@@ -64,7 +65,7 @@ void mailbox_post(struct mailbox *box, struct loop_task *task)
     box->count++;
     box->bytes += task->bytes;
     pthread_cond_signal(&box->posted);
-    uv_async_send(&box->wake);
+    wakeup_send(&box->wake);
     pthread_mutex_unlock(&box->mutex);
 }
 
@@ -104,7 +105,7 @@ void mailbox_call(struct mailbox *box, void (*run)(void *ctx), void *ctx)
 
 /* --- beginning and end --- */
 
-static void woken(uv_async_t *wake)
+static void woken(struct wakeup *wake)
 {
     mailbox_drain(OWNER(wake, struct mailbox, wake));
 }
@@ -115,13 +116,13 @@ struct mailbox *mailbox_new(uv_loop_t *loop)
     STAILQ_INIT(&box->tasks);
     pthread_mutex_init(&box->mutex, NULL);
     pthread_cond_init(&box->posted, NULL);
-    INVARIANT(uv_async_init(loop, &box->wake, woken) == 0);
+    wakeup_open(&box->wake, loop, woken);
     return box;
 }
 
-static void handle_closed(uv_handle_t *handle)
+static void wake_closed(struct wakeup *wake)
 {
-    struct mailbox *box = OWNER(handle, struct mailbox, wake);
+    struct mailbox *box = OWNER(wake, struct mailbox, wake);
     void (*closed)(void *ctx) = box->closed;
     void *ctx = box->ctx;
     pthread_mutex_destroy(&box->mutex);
@@ -136,5 +137,5 @@ void mailbox_close(struct mailbox *box, void (*closed)(void *ctx), void *ctx)
     INVARIANT(!take(box, false)); /* MB1 */
     box->closed = closed;
     box->ctx = ctx;
-    uv_close((uv_handle_t *)&box->wake, handle_closed);
+    wakeup_close(&box->wake, wake_closed);
 }

@@ -17,6 +17,7 @@
 #include "io/uv/reads.h"
 #include "io/uv/thread.h"
 #include "io/uv/thread_pool.h"
+#include "io/uv/wakeup.h"
 
 #define NEVER       UINT64_MAX
 #define NS_PER_S    UINT64_C(1000000000)
@@ -55,7 +56,7 @@ struct strand {
     struct thread_pool *workers;
     struct read_runs read_runs;
     struct mailbox *to_main;
-    uv_async_t wake; /* at home: there are tasks */
+    struct wakeup wake; /* at home: there are tasks */
     atomic_bool recalled;
     _Atomic uint64_t busy_ns;
 
@@ -117,7 +118,7 @@ void strand_post(struct strand *s, struct loop_task *task)
     if (s->may_run)
         pthread_cond_signal(&s->changed);
     else
-        uv_async_send(&s->wake);
+        wakeup_send(&s->wake);
     pthread_mutex_unlock(&s->mutex);
 }
 
@@ -165,7 +166,7 @@ void strand_drain(struct strand *strand)
     run_tasks(strand);
 }
 
-static void woken(uv_async_t *wake)
+static void woken(struct wakeup *wake)
 {
     struct strand *s = OWNER(wake, struct strand, wake);
     if (!s->detached)
@@ -461,7 +462,7 @@ void strand_recall(struct strand *s)
     s->returning = s->runs;
     atomic_store(&s->recalled, true);
     if (s->count)
-        uv_async_send(&s->wake);
+        wakeup_send(&s->wake);
     pthread_mutex_unlock(&s->mutex);
     while (s->returning) /* SR3 */
         mailbox_run_next(s->to_main);
@@ -499,7 +500,7 @@ struct strand *strand_new(struct env *main, uint32_t workers)
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
     pthread_cond_init(&s->changed, &monotonic);
     pthread_condattr_destroy(&monotonic);
-    INVARIANT(uv_async_init(env_uv_loop(main), &s->wake, woken) == 0);
+    wakeup_open(&s->wake, env_uv_loop(main), woken);
     return s;
 }
 
@@ -509,9 +510,9 @@ bool strand_is_idle(struct strand *strand)
     return !strand->pending && !strand->read_runs.first && !count_tasks(strand);
 }
 
-static void closed(uv_handle_t *handle)
+static void closed(struct wakeup *wake)
 {
-    struct strand *s = OWNER(handle, struct strand, wake);
+    struct strand *s = OWNER(wake, struct strand, wake);
     pthread_mutex_destroy(&s->mutex);
     pthread_cond_destroy(&s->changed);
     free(s);
@@ -532,5 +533,5 @@ void strand_free(struct strand *s)
     s->main->ops->timer_stop(s->main, &s->bell);
     thread_pool_free(s->workers);
     mailbox_close(s->to_main, NULL, NULL);
-    uv_close((uv_handle_t *)&s->wake, closed);
+    wakeup_close(&s->wake, closed);
 }

@@ -238,6 +238,36 @@ static void blocked_strand_delays_no_other(void **state)
     assert_string_equal(w.order, "A");
 }
 
+static void count_async(uv_handle_t *handle, void *count)
+{
+    *(unsigned *)count += handle->type == UV_ASYNC;
+}
+
+static void count_task(struct loop_task *)
+{
+    w.ran++;
+}
+
+/* libuv visits all async handles whenever one is sent. */
+static void many_strands_share_one_async_handle(void **state)
+{
+    struct strand *many[TASKS];
+    unsigned before = 0, after = 0;
+    (void)state;
+    uv_walk(&w.loop, count_async, &before);
+    for (uint32_t i = 0; i < TASKS; i++) {
+        many[i] = strand_new(w.main, 1);
+        w.tasks[i] = (struct loop_task){.run = count_task};
+        strand_post(many[i], &w.tasks[i]);
+    }
+    uv_walk(&w.loop, count_async, &after);
+    uv_run(&w.loop, UV_RUN_NOWAIT);
+    assert_int_equal(w.ran, TASKS);
+    for (uint32_t i = 0; i < TASKS; i++)
+        strand_free(many[i]);
+    assert_int_equal(after, before);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -248,6 +278,7 @@ int main(void)
         TEST(job_ends_where_the_strand_is),
         TEST(recall_serves_calls_and_waits_for_one_callback),
         TEST(blocked_strand_delays_no_other),
+        TEST(many_strands_share_one_async_handle),
     };
     return cmocka_run_group_tests_name("strand", tests, NULL, NULL);
 }
