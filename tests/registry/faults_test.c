@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "io/etcd/private.h"
+
 static int start_three(void **state)
 {
     struct cluster *c = cluster_new();
@@ -235,12 +237,60 @@ static void what_was_forgotten_is_told_as_lost(void **state)
     client_close(c, lone);
 }
 
+#define BURST 1000u
+
+struct burst {
+    struct registry *registry;
+    struct registry_change changes[BURST];
+    struct registry_write writes[BURST];
+    char keys[BURST][16];
+    unsigned made, failed, most_at_once;
+    bool done;
+};
+
+/* As a replica, which repeats its proposal. */
+static void burst_answered(struct registry_change *change)
+{
+    struct burst *burst = change->ctx;
+    unsigned at_once = 0;
+    for (const struct ask *ask = client_of(burst->registry)->asks; ask; ask = ask->next)
+        at_once += ask->under_way && ask->user;
+    burst->most_at_once = at_once > burst->most_at_once ? at_once : burst->most_at_once;
+    burst->failed += change->err != OK;
+    if (change->err != OK)
+        burst->registry->ops->change(burst->registry, change);
+    else
+        burst->done = ++burst->made == BURST;
+}
+
+/* When a node fails, all of its volumes change their views at once. The stream, its probe and the
+ * lease must still find a connection. */
+static void a_burst_leaves_connections_free(void **state)
+{
+    struct cluster *c = *state;
+    static struct burst burst;
+    const uint64_t began = uv_hrtime();
+    burst.registry = c->w.a;
+    for (unsigned i = 0; i < BURST; i++) {
+        (void)snprintf(burst.keys[i], sizeof burst.keys[i], "view/%u", i % 10);
+        burst.writes[i] = (struct registry_write){burst.keys[i], bytes_from("v"), false};
+        burst.changes[i] = (struct registry_change){
+            .writes = &burst.writes[i], .write_count = 1, .done = burst_answered, .ctx = &burst};
+        c->w.a->ops->change(c->w.a, &burst.changes[i]);
+    }
+    wait_for(&c->w, &burst.done);
+    print_message("%u changes: %.1f s, %u tries failed\n", BURST,
+                  (double)(uv_hrtime() - began) / 1e9, burst.failed);
+    assert_in_range(burst.most_at_once, 1, HTTP_TO_ONE_MAX - 3);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_clients, close_clients)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(three_members_answer),
+        TEST(a_burst_leaves_connections_free),
         TEST(the_leader_is_killed),
         TEST(a_follower_is_killed),
         TEST(the_leader_stands_still),

@@ -9,6 +9,10 @@
  *   A3  An endpoint that failed is left, for all asks; the one that answered last is stayed with.
  *   A4  An outage begins when an ask that could try other endpoints has failed, or when each
  *       endpoint has failed since the last answer. The next answer ends it.
+ *   A5  An endpoint has at most QUEUED_AT_ONCE reads and changes under way; the others wait here.
+ *       In libcurl's queue they would delay the probes and the lease, and their timeouts would
+ *       count against a sound endpoint. One that has waited for half the deadline is not sent any
+ *       more, because a call that is given up closes its connection.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,8 +30,10 @@
 #define CODE_UNIMPLEMENTED    12
 #define CODE_UNAUTHENTICATED  16
 
+#define QUEUED_AT_ONCE (HTTP_TO_ONE_MAX - 3) /* the stream, its probe and the lease need one each */
+
 static void ask_try(struct ask *ask);
-static bool ready(const struct ask *ask);
+static bool ready(struct ask *ask);
 static void set_again(struct client *client);
 
 static uint64_t time_left(const struct ask *ask)
@@ -77,6 +83,39 @@ static void client_good(struct client *client, size_t at)
     client->trouble[0] = 0;
     client->outage = false;
     backoff_note_answer(client);
+}
+
+/* --- A5 --- */
+
+static bool has_time_after_queue(const struct ask *ask)
+{
+    return time_left(ask) >= ask->client->registry.deadline_ns / 2;
+}
+
+/* At the current endpoint. */
+static bool has_turn(struct ask *ask)
+{
+    const struct client *client = ask->client;
+    uint32_t under_way = 0;
+    if (ask->is_queued && !has_time_after_queue(ask))
+        return false;
+    for (const struct ask *other = client->asks; other; other = other->next)
+        under_way += other->under_way && other->kind->queues && other->at == client->current;
+    ask->is_queued = under_way >= QUEUED_AT_ONCE;
+    return !ask->is_queued;
+}
+
+/* A call has ended. Several may follow it, because another endpoint may be current by then. */
+static void advance_queue(struct client *client)
+{
+    uint32_t woken = 0;
+    for (struct ask *ask = client->asks; ask && woken < QUEUED_AT_ONCE; ask = ask->next)
+        if (ask->is_queued && has_time_after_queue(ask)) {
+            ask->held_until = 0;
+            woken++;
+        }
+    if (woken)
+        set_again(client);
 }
 
 /* --- asks --- */
@@ -222,6 +261,7 @@ static void on_done(struct http_call *call)
     struct etcd_answer answer;
     struct arena arena;
     ask->under_way = false;
+    advance_queue(client);
     if (call->outcome == HTTP_TOO_LONG) {
         finish(ask, ask->kind->once ? ERR_TIMEOUT : ERR_LIMIT, NULL);
         return;
@@ -248,7 +288,7 @@ static void on_done(struct http_call *call)
 
 /* --- trying --- */
 
-static bool ready(const struct ask *ask)
+static bool ready(struct ask *ask)
 {
     struct client *client = ask->client;
     if (ask->kind->needs_base && !client->base_known) {
@@ -259,7 +299,8 @@ static bool ready(const struct ask *ask)
         client_want_lease(client);
         return false;
     }
-    return ask->pinned != NO_PIN || backoff_choose(client);
+    return ask->pinned != NO_PIN ||
+           (backoff_choose(client) && (!ask->kind->queues || has_turn(ask)));
 }
 
 static void ask_try(struct ask *ask)

@@ -55,8 +55,11 @@ static void read_answered(struct ask *ask, enum err err, const struct etcd_answe
     read->done(read);
 }
 
-static const struct ask_kind read_kind = {
-    .path = "/v3/kv/range", .needs_base = true, .build = read_build, .answered = read_answered};
+static const struct ask_kind read_kind = {.path = "/v3/kv/range",
+                                          .needs_base = true,
+                                          .queues = true,
+                                          .build = read_build,
+                                          .answered = read_answered};
 
 static void client_read(struct registry *registry, struct registry_read *read)
 {
@@ -102,6 +105,7 @@ static void change_answered(struct ask *ask, enum err err, const struct etcd_ans
 static const struct ask_kind change_kind = {.path = "/v3/kv/txn",
                                             .once = true,
                                             .needs_base = true,
+                                            .queues = true,
                                             .build = change_build,
                                             .answered = change_answered};
 static const struct ask_kind leased_change_kind = {.path = "/v3/kv/txn",

@@ -21,7 +21,6 @@
 #define PATH_MOST    4096u
 #define IDLE_S       30L /* a connection that was not used for so long is not used again */
 #define CONNECTS_MAX 32L
-#define TO_ONE_MAX   8L     /* connections to one host; further calls wait for one */
 #define BURST_BYTES  16384L /* under a rate limit; libcurl allows no fewer */
 #define WAKE_LATE_MS 5L     /* libcurl rounds its times */
 
@@ -471,7 +470,7 @@ enum err http_open(uv_loop_t *loop, const char *dir, struct http **out, struct s
     curl_multi_setopt(http->multi, CURLMOPT_TIMERFUNCTION, on_timer_wanted);
     curl_multi_setopt(http->multi, CURLMOPT_TIMERDATA, http);
     curl_multi_setopt(http->multi, CURLMOPT_MAXCONNECTS, CONNECTS_MAX);
-    curl_multi_setopt(http->multi, CURLMOPT_MAX_HOST_CONNECTIONS, TO_ONE_MAX);
+    curl_multi_setopt(http->multi, CURLMOPT_MAX_HOST_CONNECTIONS, (long)HTTP_TO_ONE_MAX);
     *out = http;
     return OK;
 }

@@ -19,6 +19,7 @@
 #include "core/store/store.h"
 
 #define HTTP_ANSWER_MAX ((size_t)96 << 20) /* bytes */
+#define HTTP_TO_ONE_MAX 8u                 /* connections to one host; further calls wait for one */
 #define HTTP_WHY_MAX    256u
 
 struct http;

@@ -4,7 +4,7 @@
  *
  * Definitions
  *   ask       one request to etcd, on its way to an answer: tried at one endpoint after another
- *   held      an ask that waits: for the base, for a lease, or to be tried again
+ *   held      an ask that waits: for the base, for a lease, for its turn, or to be tried again
  *   current   the endpoint that is tried first: where the last answer came from
  *   pinned    an ask that is meant for one endpoint, and is not tried anywhere else
  *   direct    a pinned ask with a URL of its own; its outcome says nothing about the endpoints
@@ -34,6 +34,7 @@ struct ask_kind {
     bool once;        /* not again when it may have been received (law E1) */
     bool needs_base;  /* waits until the base is known */
     bool needs_lease; /* and until there is a lease */
+    bool queues;      /* there may be hundreds at once: ask.c, A5 */
     void (*build)(struct ask *ask, struct text *body);
     /* Once, on the loop. OK: `answer` is etcd's. Otherwise `answer` may be NULL; TIMEOUT, REGISTRY,
      * LIMIT. The ask is freed afterwards. */
@@ -49,6 +50,7 @@ struct ask {
     void *user;     /* for `forget`: whose it is */
     bool under_way; /* at an endpoint */
     size_t at;      /* which */
+    bool is_queued; /* it is held for its turn */
     int pinned;     /* NO_PIN, or where */
     char *direct;   /* or NULL */
     unsigned tries;
