@@ -118,39 +118,28 @@ static bool awaits_mount(const struct space_waiter *waiter, struct space_node *n
     return !space_failed(node);
 }
 
-/* N7, N8: inner.c has begun to mount them. */
+static bool is_on_its_way(const struct space_node *node)
+{
+    return node->standing != NODE_RETIRED &&
+           (node->follows || node->state == SPACE_STARTING ||
+            (node->state == SPACE_MOUNTED && node->grafts_done < node->grafts_due));
+}
+
+/* N7. The limit counts from the last success, so that it does not bound the number of volumes. */
 static bool awaits_inner(const struct space_waiter *waiter, const struct space_node *outer)
 {
     const struct space_cell *cell = waiter->cell;
-    if (monotonic_ms() - outer->shown_ms >= SPACE_AHEAD_MS)
-        return false;
+    uint64_t progress_ms = outer->shown_ms;
+    bool is_incomplete = false;
     for (uint32_t i = 0; i < cell->count; i++) {
         const struct space_node *node = cell->nodes[i];
-        if ((node->state == SPACE_STARTING ||
-             (node->state == SPACE_MOUNTED && node->grafts_done < node->grafts_due)) &&
-            volume_path_below(node->path, outer->path))
-            return true;
-    }
-    return false;
-}
-
-/* N7: a program looks for `name` in the volume, which is not mounted yet. */
-static void note_way(const struct space_node *volume, const char *name)
-{
-    struct space_cell *cell = volume->cell;
-    char way[VOLUME_PATH_MAX];
-    uint32_t count = 0;
-    if (snprintf(way, sizeof way, "%s/%s", volume->path, name) >= (int)sizeof way ||
-        !space_find(cell, way))
-        return;
-    for (uint32_t i = 0; i < cell->count && count < SPACE_FAMILY; i++) {
-        struct space_node *node = cell->nodes[i];
-        if (!space_is_inner(node) || node->standing == NODE_RETIRED ||
-            (strcmp(node->path, way) != 0 && !volume_path_below(node->path, way)))
+        if (!node->outer || !volume_path_below(node->path, outer->path))
             continue;
-        count++;
-        node->ahead_ms = monotonic_ms();
+        is_incomplete |= is_on_its_way(node);
+        if (node->state == SPACE_MOUNTED && node->shown_ms > progress_ms)
+            progress_ms = node->shown_ms;
     }
+    return is_incomplete && monotonic_ms() - progress_ms < SPACE_INNER_MS;
 }
 
 /* A new volume works at once. But programs that search for names cause one question a second. */
@@ -338,8 +327,6 @@ static void look_up_inside(struct space_node *volume, fuse_ino_t ino, const char
     const int pid = fuse_req_ctx(req)->pid;
     const char *slash = strrchr(volume->path, '/');
     const bool makes = space_caller_makes_name(pid, slash ? slash + 1 : volume->path, name);
-    if (!makes && !space_is_ours(pid))
-        note_way(volume, name);
     if (makes || !turn_away(req, ino))
         fuse_reply_err(req, ENOENT);
 }

@@ -101,7 +101,7 @@ static void *follow(void *ctx)
         if (!cell->silent)
             pin_all(cell);
         if (!space->maps)
-            space_mount_boot(space);
+            space_mount_due(space);
         rest(cell);
     }
     space->threads--;

@@ -90,15 +90,13 @@ static const char *cause_of(int error)
                             : strerror(error);
 }
 
-/* N7, N8: it has just got its trigger. */
+/* N7: it has just got its trigger. */
 static void bring_along(struct space_node *node)
 {
-    const bool is_ahead = node->ahead_ms && monotonic_ms() - node->ahead_ms < SPACE_START_MS;
+    node->follows = node->state == SPACE_IDLE;
     if (node->state == SPACE_MOUNTED) {
         node->grafts_due++;
         space_wake(node);
-    } else if (node->state == SPACE_IDLE && (is_ahead || space_accompanies(node))) {
-        space_mount(node);
     }
 }
 
@@ -142,6 +140,7 @@ bool space_cover(struct space_node *node)
             (inner->standing != NODE_RETIRED || inner->covered))
             complete &= tend(inner, &points);
     }
+    space_mount_due(cell->space);
     pthread_mutex_unlock(&cell->space->lock);
     json_decref(points);
     return complete;

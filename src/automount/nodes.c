@@ -162,19 +162,6 @@ void space_arrange(struct space_cell *cell)
 
 /* --- of one node --- */
 
-bool space_accompanies(const struct space_node *node)
-{
-    const struct space_cell *cell = node->cell;
-    const struct space_node *top = node;
-    uint32_t count = 0;
-    while (top->outer)
-        top = top->outer;
-    for (uint32_t i = 0; i < cell->count && count <= SPACE_FAMILY && node->outer; i++)
-        count += space_is_inner(cell->nodes[i]) && cell->nodes[i]->standing != NODE_RETIRED &&
-                 volume_path_below(cell->nodes[i]->path, top->path);
-    return node->outer && count <= SPACE_FAMILY;
-}
-
 void space_path(const struct space_node *node, enum space_place place, char out[HOME_PATH_MAX])
 {
     const struct space *space = node->cell->space;

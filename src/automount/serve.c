@@ -81,7 +81,7 @@ static bool tick(struct space *space, struct ticks *ticks)
     if (now - ticks->last_ms >= TICK_MS) {
         ticks->last_ms = now;
         space_answer(space);
-        space_mount_boot(space);
+        space_mount_due(space);
     }
     ticks->pause_ms = space->waiters || space->ending ? TICK_MS : IDLE_MS;
     bool goes_on = !space->ending || (space->threads > 0 && now < ticks->end_ms);

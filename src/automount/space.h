@@ -17,11 +17,11 @@
  *       mounts, which end with their last open file.
  *   N5  A node is not replaced while a mount on it, or below it, is starting: that goes by path.
  *   N6  While the cell answers, no path is resolved by a list that is older than SPACE_STALE_MS.
- *   N7  The kernel walks a path again only once. So when a program is told to, the inner volumes on
- *       its further way are mounted *ahead*, before it goes on.
- *   N8  A descriptor with O_PATH, as cp opens for its target, reaches a trigger without a request,
- *       and is then useless. So up to SPACE_FAMILY inner volumes are mounted with their outermost
- *       one, and stay. Only larger families rely on the triggers.
+ *   N7  Inner volumes are mounted with their outer one, and stay; a program enters the outer one
+ *       when they are there. Triggers alone would not do: a descriptor with O_PATH, as cp opens for
+ *       its target, reaches a trigger without a request, and is then useless.
+ *   N8  Of the volumes that no program has asked for, SPACE_STARTS are starting at a time. Hundreds
+ *       at once would all miss their deadlines.
  */
 #ifndef PACTFS_CLI_SPACE_SPACE_H
 #define PACTFS_CLI_SPACE_SPACE_H
@@ -38,8 +38,8 @@
 #define SPACE_AGAIN_MS  1000u  /* what has failed is not tried again before */
 #define SPACE_STALE_MS  14000u
 #define SPACE_CACHE_MS  1000u /* the kernel keeps a name so long */
-#define SPACE_FAMILY    16u
-#define SPACE_AHEAD_MS  5000u /* a program waits no longer for volumes that it may not need */
+#define SPACE_STARTS    8u
+#define SPACE_INNER_MS  5000u /* N7: a program waits no longer for the next inner volume */
 #define SPACE_LISTERS   64u
 
 /* A volume inside another is mounted on CELL/.inner/A+B, and bound to A/B. The trigger that waits
@@ -79,7 +79,7 @@ struct space_node {
     char *trouble;      /* why it could not be mounted, as the log says; NULL */
 
     /* Of a volume with an outer one. */
-    uint64_t ahead_ms;                /* N7: when a program seemed to be on its way here; 0 */
+    bool follows;                     /* N7: it waits for its turn to be mounted (N8) */
     bool covered;                     /* its path may have a trigger, or its mount */
     uint64_t grafts_due, grafts_done; /* programs at its trigger wait until these are equal */
 };
@@ -147,8 +147,6 @@ struct space_node *space_add_node(struct space_cell *cell, struct space_node *pa
                                   const struct tree_row *row, bool retired);
 /* The node at that path, or NULL. */
 struct space_node *space_find(struct space_cell *cell, const char *path);
-/* N8: is it an inner volume of a small family? */
-bool space_accompanies(const struct space_node *node);
 /* Makes the nodes agree with cell->rows. */
 void space_arrange(struct space_cell *cell);
 
@@ -177,8 +175,8 @@ bool space_pin(struct space_node *node);
 /* Mounts an idle volume, by a thread that looks after it until it is unmounted. For a mounted one,
  * which an earlier program has left, it only starts that thread. */
 void space_mount(struct space_node *node);
-/* Begins what is to be mounted without being asked for. */
-void space_mount_boot(struct space *space);
+/* Begins what is to be mounted without being asked for, as far as N8 allows. With the lock. */
+void space_mount_due(struct space *space);
 /* With the lock. */
 bool space_failed(const struct space_node *node);
 void space_wake(const struct space_node *node); /* its thread, if it has one */

@@ -143,7 +143,7 @@ static void look(struct attendant *a)
     }
     pthread_mutex_lock(&space->lock);
     const bool is_over =
-        now - a->idle_since_ms >= IDLE_MS && !a->node->boot && !space_accompanies(a->node);
+        now - a->idle_since_ms >= IDLE_MS && !a->node->boot && !space_is_inner(a->node);
     pthread_mutex_unlock(&space->lock);
     if (is_over && !a->is_retired)
         leave(a, false);
@@ -327,6 +327,7 @@ static bool begin(struct attendant *a)
     node->grafts_due += mounted && node->covered;
     if (node->cell->deferred)
         space_arrange(node->cell);
+    space_mount_due(space);
     space_answer(space);
     pthread_mutex_unlock(&space->lock);
     return mounted;
@@ -338,7 +339,7 @@ static void forget_triggers(const struct space_node *node)
     for (uint32_t i = 0; i < node->cell->count; i++)
         for (const struct space_node *up = node->cell->nodes[i]->outer; up; up = up->outer)
             if (up == node)
-                node->cell->nodes[i]->covered = false;
+                node->cell->nodes[i]->covered = node->cell->nodes[i]->follows = false;
 }
 
 static void *live(void *ctx)
@@ -383,6 +384,7 @@ void space_mount(struct space_node *node)
     pthread_attr_init(&how);
     pthread_attr_setstacksize(&how, STACK);
     pthread_attr_setdetachstate(&how, PTHREAD_CREATE_DETACHED);
+    node->follows = false;
     node->wake = eventfd(1, EFD_CLOEXEC | EFD_NONBLOCK);
     if (node->wake >= 0 && pthread_create(&thread, &how, live, node) == 0) {
         node->state = node->mount[0] ? SPACE_MOUNTED : SPACE_STARTING;
@@ -396,14 +398,24 @@ void space_mount(struct space_node *node)
     pthread_attr_destroy(&how);
 }
 
-void space_mount_boot(struct space *space)
+static bool is_due(const struct space_node *node, uint64_t now)
 {
-    uint64_t now = monotonic_ms();
-    for (uint32_t i = 0; i < space->cell_count && !space->ending; i++)
-        for (uint32_t j = 0; j < space->cells[i].count && !space->cells[i].silent; j++) {
-            struct space_node *node = space->cells[i].nodes[j];
-            if (node->boot && node->standing == NODE_CURRENT && node->state == SPACE_IDLE &&
-                now >= node->boot_ms)
-                space_mount(node);
-        }
+    return node->standing == NODE_CURRENT && node->state == SPACE_IDLE &&
+           (node->follows || (node->boot && now >= node->boot_ms && !node->cell->silent));
+}
+
+void space_mount_due(struct space *space)
+{
+    const uint64_t now = monotonic_ms();
+    for (uint32_t i = 0; i < space->cell_count && !space->ending; i++) {
+        const struct space_cell *cell = &space->cells[i];
+        uint32_t starting = 0;
+        for (uint32_t j = 0; j < cell->count; j++)
+            starting += cell->nodes[j]->state == SPACE_STARTING;
+        for (uint32_t j = 0; j < cell->count && starting < SPACE_STARTS; j++)
+            if (is_due(cell->nodes[j], now)) {
+                space_mount(cell->nodes[j]);
+                starting++;
+            }
+    }
 }

@@ -149,23 +149,27 @@ class Tree(site.Case):
         self.node.run('umount', self.lab)
         self.assertEqual(mounts_below(str(self.lab)), [])
 
-    def test_many_inner_volumes_are_mounted_on_first_access(self):
+    def test_many_inner_volumes(self):
+        """cp opens its target with O_PATH, which a tree does not notice."""
         self.create('home', 'home')
-        site.together(lambda number: self.create(f'u{number}', f'home/u{number}', '--owner', ANN), range(16))
+        site.together(lambda number: self.create(f'u{number}', f'home/u{number}', '--owner', ANN), range(20))
         self.create('deep', 'home/u0/a/deep')
         self.mount_tree()
         home = self.lab / 'home'
-        site.write(home / 'u0/a/deep/file', b'two triggers on one path')
-        self.assertEqual(len(run('ls', '-l', home).splitlines()), 17)
-        self.assertEqual(set(self.mounted().values()), {'home', 'u0', 'deep'})
-        self.assertEqual((home / 'u1').stat().st_uid, ANN)
-        for name in 'u2/u2', 'u3/made':
-            (home / name).mkdir()
+        site.write(self.path('file'), b'first')
+        for target in 'u0/a/deep', *(f'u{number}' for number in range(20)):
+            run('cp', self.path('file'), f'{home}/{target}')
+        self.assertEqual(len(self.mounted()), 22)
+        for name in 'u2', 'u3':  # their triggers remain
+            self.node.run('umount', self.lab / f'.inner/home+{name}')
+        self.assertEqual(len(run('ls', '-l', home).splitlines()), 21)
+        self.assertEqual(len(self.mounted()), 20)
+        (home / 'u2/u2').mkdir()
+        self.assertEqual((home / 'u3').stat().st_uid, ANN)
         self.node.run('umount', self.lab)
         self.mount_tree()
-        (home / 'u3/made/made').mkdir()
-        self.assertEqual(set(self.mounted().values()), {'home', 'u3'})
-        self.assertEqual((self.names_in('u2'), self.names_in('u3', 'made'), self.names_in('deep')), (['u2'], ['made'], ['file']))
+        (home / 'u19/made').mkdir()
+        self.assertEqual((self.names_in('u2'), self.names_in('u19'), self.names_in('deep')), (['file', 'u2'], ['file', 'made'], ['file']))
 
     def test_options_and_a_bound_client(self):
         self.create('ann', 'home/ann', '--owner', ANN)
