@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #undef BLOCK_SIZE /* not of disks */
 #include <unistd.h>
@@ -167,6 +168,28 @@ static void listen_to_libfuse(enum fuse_log_level level, const char *format, va_
     last_words[strcspn(last_words, "\n")] = 0;
 }
 
+/* Without root, libfuse runs fusermount3, which gives its reason only to the standard error. */
+static bool mount_session(struct fuse_session *session, const char *dir)
+{
+    const int log = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0);
+    const int heard = log < 0 ? -1 : memfd_create("fusermount3", MFD_CLOEXEC);
+    if (heard >= 0)
+        dup2(heard, STDERR_FILENO);
+    const bool mounted = fuse_session_mount(session, dir) == 0;
+    if (heard >= 0) {
+        const ssize_t length = pread(heard, last_words, sizeof last_words - 1, 0);
+        if (length > 0) {
+            last_words[length] = '\0';
+            last_words[strcspn(last_words, "\n")] = '\0';
+        }
+        dup2(log, STDERR_FILENO);
+        close(heard);
+    }
+    if (log >= 0)
+        close(log);
+    return mounted;
+}
+
 /* The kernel has greeted an earlier program, and libfuse serves nothing before that. The answer
  * finds no request, which libfuse takes for an interrupted one. */
 static void greet(struct fuse_session *session)
@@ -191,7 +214,7 @@ static struct fuse_session *open_session(struct space *space)
     struct fuse_session *session =
         fuse_session_new(&args, &space_operations, sizeof space_operations, space);
     fuse_opt_free_args(&args);
-    if (session && fuse_session_mount(session, space->device < 0 ? space->dir : inherited) != 0) {
+    if (session && !mount_session(session, space->device < 0 ? space->dir : inherited)) {
         fuse_session_destroy(session);
         session = NULL;
     }

@@ -191,6 +191,45 @@ class Tree(site.Case):
             self.assertEqual((self.lab / path / 'file').stat().st_uid, ANN)
             self.assertEqual(os.statvfs(self.lab / path).f_flag & (os.ST_RDONLY | os.ST_NOEXEC), os.ST_RDONLY | os.ST_NOEXEC)
 
+    def test_without_root(self):
+        programs = users.prepare(self.top)
+        self.addCleanup(run, 'umount', '--lazy', '/dev/fuse')
+        self.add_accounts(passwd=f'ann:x:{ANN}:{ANN}::/:/bin/sh\n')  # fusermount3 wants a name
+        for name, path in ('ann', 'home/ann'), ('big', 'home/ann/big'), ('late', 'late'):
+            self.create(name, path, '--owner', ANN)
+        home = users.home_of(ANN, self.path('ann'))
+        self.lab = pathlib.Path(home, 'lab')
+
+        def ann(line, code=0):
+            done = site.finish([*users.become(ANN), 'bash', '-e', '-c', line], '', site.COMMAND_S, env=users.environment(programs, home), cwd=home, text=True)
+            self.assertEqual(done.returncode, code, f'{line}: {done.stdout}{done.stderr}')
+            return done.stdout + done.stderr
+
+        def allow(setting):
+            pathlib.Path(self.path('fuse.conf')).write_text(setting)
+
+        allow('')
+        run('mount', '--bind', self.path('fuse.conf'), '/etc/fuse.conf')
+        self.addCleanup(run, 'umount', '/etc/fuse.conf')
+        ann(f'pactfs join {self.node.invite("--client", "--uid", ANN)} --name desk')
+        mount = 'pactfs mount --all lab --cell lab --allow-other'
+        self.assertIn('--allow-other', ann('pactfs mount --all lab --cell lab', code=1))
+        self.assertIn('user_allow_other', ann(mount, code=1))
+        allow('user_allow_other\n')
+        ann(f'{mount}; {mount}')
+        self.assertEqual(len(ann('ls -l lab/home').splitlines()), 2)
+        self.assertEqual(self.mounted(), {})
+        ann('echo first > file; cp file lab/home/ann')
+        self.assertIn('Permission denied', ann('cp file lab/home/ann/big', code=1))  # only root can show an inner volume
+        ann('pactfs handover --all; mkdir lab/late/made')
+        self.assertEqual(self.mounted(), {'home/ann': 'ann', 'late': 'late'})
+        self.node.run('volume', 'set', 'late', '--path', 'attic/late')
+        until('the tree follows', lambda: ann('ls lab/unknown lab/attic/late || true') and self.mounted() == {'home/ann': 'ann', 'attic/late': 'late'})
+        ann('pactfs umount lab')
+        self.assertEqual(mounts_below(str(self.lab)), [])
+        ann(f'{mount}; test -d lab/attic/late/made; pactfs umount lab')
+        self.assertEqual(self.names_in('ann'), ['big', 'file'])
+
     def test_handover(self):
         for name, path in ('early', 'a/early'), ('inner', 'a/early/inner'), ('late', 'a/late'):
             self.create(name, path)
