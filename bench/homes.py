@@ -5,7 +5,8 @@
 A cell of three nodes gets `strong` volumes at home/USER, up to each size in turn. A client in a network namespace of its own then mounts
 the tree, and is measured: idle, running ls and ls -l, and reading a file in homes that it has not used. Each such access finds the
 client's list of volumes too old, so it includes a question to the cell. Memory is the proportional set size (PSS).
-Last, one node is killed and started again. The program is $PACTFS, or build/pactfs.
+Last, one node is killed and started again. The three nodes of 500 homes need most of a core when idle, and 15 GB of disk.
+The program is $PACTFS, or build/pactfs.
 
 Exit code 1: a listing has mounted a volume, or the median first access has taken 100 ms.
 """
@@ -17,6 +18,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'tests'))
@@ -24,7 +26,8 @@ from harness import machines as mm  # noqa: E402
 from harness import until  # noqa: E402
 from harness.processes import family_of, mounts_below, text_of  # noqa: E402
 
-ROUNDS, ACCESSES, TARGET_MS = 9, 10, 100
+ROUNDS, ACCESSES, TARGET_MS = 5, 10, 100
+AT_ONCE = 8  # creations, each of which mostly waits for its replicas to join
 PAUSE_S = 1.1  # the kernel forgets the names, and the client's list is too old for a mount
 
 
@@ -56,17 +59,24 @@ class Lab:
     def rows(self) -> list[dict]:
         return self.nodes[0].json('volume', 'list')['volumes']
 
+    def views(self) -> int:
+        """It grows by one with each view change."""
+        return sum(row['view']['number'] for row in self.rows())
+
     def await_health(self) -> None:
         def is_healthy() -> bool:
             time.sleep(1)  # the question makes all replicas report
             return all(row.get('health') == 'healthy' for row in self.rows())
         until('all volumes are healthy', is_healthy, 600)
 
+    def create(self, number: int) -> None:
+        self.nodes[0].json('volume', 'create', f'home.u{number}', '--path', f'home/u{number}', '--owner', str(2000 + number))
+
     def grow(self, count: int) -> float:
         """The seconds for each new home."""
         began, new = time.perf_counter(), range(self.count, count)
-        for number in new:
-            self.nodes[0].json('volume', 'create', f'home.u{number}', '--path', f'home/u{number}', '--owner', str(2000 + number))
+        with ThreadPoolExecutor(AT_ONCE) as pool:
+            list(pool.map(self.create, new))
         self.count = count
         each = (time.perf_counter() - began) / len(new)
         self.await_health()
@@ -89,7 +99,8 @@ class Lab:
         return time.perf_counter() - began
 
     def measure(self, count: int, idle_s: float) -> dict[str, float]:
-        found = {'create a home, s': self.grow(count)}
+        found = {f'create a home, {AT_ONCE} at a time, s': self.grow(count)}
+        views = self.views()
         homes = [self.tree / f'home/u{number}' for number in range(0, count, max(1, count // ACCESSES))]
         self.client.run('mount', '--all', str(self.tree), '--cell', 'test', '--home', self.client.home)
         for home in homes:
@@ -110,14 +121,16 @@ class Lab:
         pid = self.nodes[0].pid
         found['idle node, MiB'], found['idle node, % of a core'] = mebibytes([pid]), nodes / len(self.nodes)
         found['its descriptors'], found['its threads'] = len(os.listdir(f'/proc/{pid}/fd')), len(os.listdir(f'/proc/{pid}/task'))
+        found['view changes meanwhile'] = self.views() - views
         found['from its crash until all are healthy, s'] = self.restart_node()
+        found['view changes for that'] = self.views() - views - found['view changes meanwhile']
         return found
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--homes', type=int, nargs='+', default=[50, 500])
-    parser.add_argument('--idle', type=float, default=60, help='seconds over which idle processes are measured')
+    parser.add_argument('--idle', type=float, default=30, help='seconds over which idle processes are measured; their rarest work has this period')
     parser.add_argument('--dir', help='for the homes of the nodes, which take 30 MB for each volume')
     options = parser.parse_args()
     mm.supervise()
