@@ -175,6 +175,8 @@ BY_HAND = (
     'foreign_view_stands',
     'version_is_time',
     'former_groups_linger',
+    'bound_never_penalised',
+    'penalty_ends_with_term',
     'number_inherits_rights',
     'covering_outlives_rename',
     'batch_forgets_replies',

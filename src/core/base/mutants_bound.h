@@ -17,6 +17,8 @@
     X(bound_gets_any_attribute, "a bound client is sent attributes that its user may not read")    \
     X(bound_excludes_any_inode, "a bound client gets exclusive leases on other users' files")      \
     X(bound_holds_for_ever, "others wait for a bound client for as long as it makes changes")      \
+    X(bound_never_penalised, "a user may keep others waiting again and again")                     \
+    X(penalty_ends_with_term, "a new primary does not know of a user's penalty")                   \
     X(bound_cache_unchecked, "a bound client checks no permission in its cache")                   \
     X(pass_outlives_closing, "a directory that was closed stays passable for a session")           \
     X(number_inherits_rights, "a directory with a removed one's number has its passes and grants") \

@@ -2,7 +2,7 @@
  *
  * rogue.c: a workstation whose root has replaced the client. It knows all inode numbers, sends any
  * operation as any user with any time, claims to have written changes back, and lets requests wait
- * at the replica. For long spells it returns no lease, while it goes on making changes.
+ * at the replica. For short and long spells it returns no lease, while it goes on making changes.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -283,9 +283,11 @@ static void change_mood(struct rogue *r)
     const uint64_t now = sim_now(run_of(r)->sim), failover = r->all->cluster->contract.failover_ns;
     if (now < r->mood_ends_ns)
         return;
-    r->withholds = !below(r, 3);
-    r->mood_ends_ns =
-        now + run_random(run_of(r)) % (failover * BOUND_HOLD * (r->withholds ? 4 : 1));
+    const uint64_t hold = failover * BOUND_HOLD;
+    r->withholds = !r->withholds && below(r, 2);
+    /* A long spell brings a penalty, during which the user has no lease to misuse. */
+    const uint64_t most = !r->withholds ? hold : below(r, 4) ? failover / 2 : 4 * hold;
+    r->mood_ends_ns = now + run_random(run_of(r)) % most;
 }
 
 static void due(struct env_timer *timer)

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "../mutants.h"
+#include "core/replica/clients/penalties.h"
 #include "core/replica/primary_backup/users.h"
 #include "core/wire/binding.h"
 #include "core/wire/scopes.h"
@@ -189,6 +190,134 @@ static void unsent_changes_have_the_former_groups(void **state)
     assert_true(rm_follow_users(w->m.manager, user_of, w));
 }
 
+/* --- penalties.h --- */
+
+#define HOLD (BOUND_HOLD * FAILOVER)
+
+static void renew(struct world *w)
+{
+    const struct fs_cred user = user_of(w, USER);
+    struct message m = {.kind = MESSAGE_RENEW, .session = w->m.other, .renew.caches = true};
+    assert_int_equal(binding_admit(&user, true, &m), OK);
+    manager_give(&w->m, OTHER, &m);
+}
+
+static void open_anew(struct world *w)
+{
+    const struct fs_cred user = user_of(w, USER);
+    struct message m = {
+        .kind = MESSAGE_OPEN, .serial = 1000 + 2 * ++w->serial, .open.writes_back = true};
+    assert_int_equal(binding_admit(&user, true, &m), OK);
+    manager_forget(&w->m);
+    manager_give(&w->m, OTHER, &m);
+    manager_pass(&w->m, 20 * MS);
+    w->m.other = manager_got(&w->m, OTHER, MESSAGE_OPENED)->session;
+    w->sequence = 0;
+}
+
+/* In a new session. A claim to have written the change back must not help. */
+static bool gets_lease(struct world *w, uint64_t ino)
+{
+    open_anew(w);
+    assert_int_equal(as_user(w, write_to(ino), true), OK);
+    assert_int_equal(as_user(w, write_to(ino), false), OK);
+    return w->reply.reply.lease.object_count > 0;
+}
+
+/* How long root waits to write the file, if the user's client is heard, and keeps its lease for
+ * `kept_ns`. */
+static uint64_t wait_of_root(struct world *w, uint64_t ino, uint64_t kept_ns)
+{
+    const struct asked asked = {.slot = 1, .serial = ++w->serial, .op = write_to(ino)};
+    const uint64_t began = sim_now(w->m.sim);
+    manager_forget(&w->m);
+    manager_ask(&w->m, &asked);
+    for (manager_pass(&w->m, 20 * MS); !manager_reply(&w->m, &asked, &w->reply);
+         manager_pass(&w->m, FAILOVER / 20)) {
+        assert_in_range(sim_now(w->m.sim) - began, 0, HOLD + FAILOVER);
+        renew(w);
+        if (sim_now(w->m.sim) - began >= kept_ns)
+            give_back(w, ino);
+    }
+    return sim_now(w->m.sim) - began;
+}
+
+static void hold_up_for_an_hour(struct world *w, uint64_t kept_ns)
+{
+    const uint64_t file = make_own(w, FS_ROOT_INO, "own"), length = 1800 * FAILOVER;
+    uint64_t waited = 0;
+    for (const uint64_t end = sim_now(w->m.sim) + length; sim_now(w->m.sim) < end;) {
+        const bool has_lease = gets_lease(w, file);
+        const uint64_t wait = wait_of_root(w, file, kept_ns);
+        assert_true(has_lease || wait < FAILOVER / 20);
+        waited += has_lease ? wait : 0;
+        manager_pass(&w->m, HOLD);
+    }
+    assert_in_range(waited, FAILOVER, length / 50);
+}
+
+static void new_sessions_do_not_renew_the_hold(void **state)
+{
+    hold_up_for_an_hour(*state, UINT64_MAX);
+}
+
+static void nor_does_a_return_before_the_suspension(void **state)
+{
+    hold_up_for_an_hour(*state, FAILOVER);
+}
+
+static void sessions_in_stock_share_one_hold(void **state)
+{
+    struct world *w = *state;
+    const uint64_t files[] = {make_own(w, FS_ROOT_INO, "a"), make_own(w, FS_ROOT_INO, "b")};
+    assert_true(gets_lease(w, files[0]) && gets_lease(w, files[1]));
+    wait_of_root(w, files[0], UINT64_MAX);
+    assert_in_range(wait_of_root(w, files[1], UINT64_MAX), 0, FAILOVER);
+}
+
+static void a_penalty_survives_a_failover(void **state)
+{
+    struct world *w = *state;
+    const uint64_t file = make_own(w, FS_ROOT_INO, "own");
+    assert_true(gets_lease(w, file));
+    wait_of_root(w, file, UINT64_MAX);
+    manager_restart(&w->m);
+    manager_pass(&w->m, FAILOVER);
+    assert_false(gets_lease(w, file));
+}
+
+/* As a laptop that falls asleep with unsent changes, now and then. */
+static void a_rare_offence_costs_little(void **state)
+{
+    struct world *w = *state;
+    const uint64_t file = make_own(w, FS_ROOT_INO, "own");
+    for (int day = 0; day < 3; day++) {
+        assert_true(gets_lease(w, file));
+        wait_of_root(w, file, UINT64_MAX);
+        manager_pass(&w->m, HOLD + FAILOVER);
+        assert_true(gets_lease(w, file));
+        wait_of_root(w, file, FAILOVER / 2); /* which is in time */
+        assert_true(gets_lease(w, file));
+        wait_of_root(w, file, 0);
+        manager_pass(&w->m, PENALTY_HOLDS_MOST * HOLD);
+    }
+}
+
+static void precedence_of_transactions_is_not_renewed(void **state)
+{
+    struct world *w = *state;
+    const uint64_t file = make(w, FS_ROOT_INO, "file", S_IFREG | 0600);
+    struct fs_op begin = {.code = FS_BEGIN, .txn = 1, .flags = FS_BEGIN_ALONE};
+    assert_int_equal(as_user(w, begin, false), OK);
+    assert_true(wait_of_root(w, file, UINT64_MAX) > FAILOVER / 2);
+    assert_int_equal(as_user(w, OP(.code = FS_ROLLBACK, .txn = 1), false), OK);
+    begin.txn = 2;
+    assert_int_equal(as_user(w, begin, false), OK);
+    assert_in_range(wait_of_root(w, file, UINT64_MAX), 0, FAILOVER / 20);
+}
+
+/* --- passes and grants --- */
+
 static void reclaim(struct world *w)
 {
     for (int i = 0; i < 100; i++) {
@@ -287,6 +416,12 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         TEST(former_groups_end_with_the_command),
         TEST(unsent_changes_have_the_former_groups),
+        TEST(new_sessions_do_not_renew_the_hold),
+        TEST(nor_does_a_return_before_the_suspension),
+        TEST(sessions_in_stock_share_one_hold),
+        TEST(a_penalty_survives_a_failover),
+        TEST(a_rare_offence_costs_little),
+        TEST(precedence_of_transactions_is_not_renewed),
         TEST(a_pass_is_not_inherited_with_a_number),
         TEST(nor_is_a_grant),
         TEST(a_grant_ends_when_its_directory_is_renamed),

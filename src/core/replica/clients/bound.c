@@ -68,8 +68,9 @@ void bound_go_on(struct clients *c, struct session *session)
 }
 
 /* BO5. It could return each lease in time, and take others meanwhile. */
-void bound_hinders(struct session *session, const struct call *call)
+void bound_hinders(struct session *session, struct call *call)
 {
+    penalties_note_wait(call, session);
     if (bound_has_held(call->clients, session, call->began_ns))
         bound_withdraw(call->clients, session);
 }

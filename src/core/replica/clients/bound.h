@@ -2,7 +2,8 @@
  *
  * bound.h: the session of a client that is bound to a user (core/wire/binding.h). Such a client is
  * not trusted. It caches and writes back like any other (bound_leases.h), but a lease only permits
- * caching: the replica checks each request, and waits for the client only so long.
+ * caching: the replica checks each request, and waits for the client only so long, and only so
+ * often (penalties.h).
  *
  * Definitions
  *   withdrawal  a session's leases are all recalled, because its user may lose a right. It ends
@@ -57,6 +58,9 @@ struct bound_call {
     bool has_passes;      /* passes.h: its check rests only on passes, */
     uint64_t withdrawals; /* which its session had after so many */
     bool is_by_owner;     /* paths.c, PA9 */
+    /* penalties.c; the call may be any client's */
+    uint32_t awaited_uid;
+    uint64_t awaits_since; /* that user's leases; 0: it does not */
 };
 
 static inline bool bound_call_is(const struct bound_call *bound)
@@ -92,7 +96,7 @@ void bound_withdraw(struct clients *c, struct session *session);
 /* Recalls more, or ends the withdrawal, if there is one. */
 void bound_go_on(struct clients *c, struct session *session);
 /* BO5: the call waits for one of the session's leases, and the session may be any. */
-void bound_hinders(struct session *session, const struct call *call);
+void bound_hinders(struct session *session, struct call *call);
 /* May its client still answer from its cache, or have unsent changes? */
 bool bound_holds(const struct clients *c, const struct session *session);
 /* BO4: is it bound, and has the hold passed since then / for one of its exclusive leases? */

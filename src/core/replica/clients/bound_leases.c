@@ -125,6 +125,12 @@ static bool or_withdraws(struct call *call, bool covered)
     return covered || session;
 }
 
+bool bound_has_answered(const struct call *call, const struct session *session)
+{
+    return call->sequence && (!session->bound.is_bound || session->exclusive_count ||
+                              session->write_back.presence != PRESENT);
+}
+
 bool bound_leases_supply(struct call *call)
 {
     const struct fs_op *op = &call->request.op;
@@ -135,6 +141,8 @@ bool bound_leases_supply(struct call *call)
                           op->code == FS_LISTXATTR; /* bound_leases_show judges the values */
     if (!session || op->ino >= FS_VERSIONS_INO || !is_plain)
         return false;
+    if (penalty_applies(call->clients, session)) /* PN2 of penalties.h */
+        return bound_has_answered(call, session) && or_withdraws(call, false);
     const bool joins = op->code == FS_LINK || op->code == FS_RENAME;
     return or_withdraws(call, !session->bound.is_withdrawing && call->bound.has_passes &&
                                   call->bound.withdrawals == session->bound.withdrawals &&

@@ -35,6 +35,8 @@ enum err bound_permits(struct call *call);
 /* May it be executed in the batch that `head` leads? */
 bool bound_may_follow(const struct call *head, struct call *call);
 
+/* Can the client have answered this change? A bound one may only claim to have. */
+bool bound_has_answered(const struct call *call, const struct session *session);
 /* WD2, WD3: may the answer to an executed call bring objects; lease this inode; have this object;
  * have all names of this directory? */
 bool bound_leases_supply(struct call *call);

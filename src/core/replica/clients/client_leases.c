@@ -229,7 +229,7 @@ static bool is_returning(const struct clients *c, const struct grant *grant)
            !write_back_is_stuck(c, session, grant->since);
 }
 
-static bool may_answer_from(const struct clients *c, const struct grant *grant)
+bool client_leases_awaits(const struct clients *c, const struct grant *grant)
 {
     return is_returning(c, grant) || (grant->exclusive && grace_protects(c, grant->session));
 }
@@ -276,7 +276,7 @@ static bool write_of(void *ctx, const struct ws_found *object)
         }
         if (w->asks && !grant->number)
             ask_back(c, grant);
-        bool lasts = may_answer_from(c, grant);
+        bool lasts = client_leases_awaits(c, grant);
         waits |= !w->asks || lasts;
         if (w->asks && lasts)
             bound_hinders(grant->session, w->call);
@@ -373,7 +373,7 @@ bool client_leases_recall(struct clients *c, uint64_t ino)
     for (struct grant *grant = inode ? inode->first : NULL; grant; grant = grant->next) {
         if (!grant->number)
             ask_back(c, grant);
-        bool lasts = may_answer_from(c, grant);
+        bool lasts = client_leases_awaits(c, grant);
         grant->session->passed_over |= !lasts;
         waits |= lasts;
     }
@@ -395,7 +395,7 @@ static bool waits_for_silent(const struct call *call)
     const struct clients *c = call->clients;
     for (uint32_t i = 0; i < call->want_count; i++)
         for (const struct grant *g = call->wants[i]->first; g; g = g->next)
-            if (!is_own(call, g) && may_answer_from(c, g) && !is_returning(c, g))
+            if (!is_own(call, g) && client_leases_awaits(c, g) && !is_returning(c, g))
                 return true;
     return write_back_misses(call, call->missing_ino);
 }
@@ -472,7 +472,7 @@ static void gather_from(struct clients *c, struct writing *w, struct session *se
         if (!grant->exclusive)
             continue;
         bool own = w->call && session->id == w->call->session;
-        bool lasts = own || may_answer_from(c, grant);
+        bool lasts = own || client_leases_awaits(c, grant);
         w->waits |= lasts && (own || !is_of_open_file(w->call) || is_returning(c, grant));
         session->passed_over |= !lasts;
         if (!lasts && session->write_back.ahead)
@@ -571,7 +571,7 @@ bool client_leases_block(const struct call *call)
         return true;
     for (uint32_t i = 0; i < call->want_count; i++)
         for (const struct grant *g = call->wants[i]->first; g; g = g->next)
-            if (!is_own(call, g) && may_answer_from(c, g))
+            if (!is_own(call, g) && client_leases_awaits(c, g))
                 return true;
     return false;
 }

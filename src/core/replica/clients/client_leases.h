@@ -85,6 +85,8 @@ enum flush client_leases_flush(struct clients *c, struct session *session);
 /* Everybody is asked for its lease on the inode; client_leases_asked follows. True while one may
  * still answer from it. */
 bool client_leases_recall(struct clients *c, uint64_t ino);
+/* Would a call still wait for this recalled lease? */
+bool client_leases_awaits(const struct clients *c, const struct grant *grant);
 /* Recalls as many of the session's leases as one message names; exclusive ones come first. */
 void client_leases_recall_more(struct clients *c, struct session *session);
 /* lease_supply.c: has the read used only what its caller could ask for? */

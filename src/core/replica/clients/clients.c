@@ -154,6 +154,7 @@ void clients_tick(struct clients *c)
     prepared_tick(c);
     deadlock_tick(c);
     lessees_tick(c);
+    penalties_tick(c);
     bound_tick(c);
     client_leases_tick(c);
     c->server->tick(c);

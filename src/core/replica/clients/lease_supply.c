@@ -212,14 +212,6 @@ static struct grant *only_lease(const struct supply *s, uint64_t ino)
     return alone && (!inode->wanted || s->call->sequence) ? grant : NULL;
 }
 
-/* A bound client may only claim that it has answered the change. */
-static bool had_exclusive_leases(const struct supply *s)
-{
-    const struct session *session = s->session;
-    return s->call->sequence && (!session->bound.is_bound || session->exclusive_count ||
-                                 session->write_back.presence != PRESENT);
-}
-
 /* All that a change wrote, or nothing; of one that was answered before, whatever may be: its agent
  * relies on it (write_back.c, J1). */
 static bool make_exclusive(struct supply *s)
@@ -229,7 +221,8 @@ static bool make_exclusive(struct supply *s)
     for (uint32_t i = 0; i < s->object_count; i++)
         all = all && only_lease(s, s->objects[i].key.ino);
     if (!s->call->able || (!all && !s->call->sequence) ||
-        ((transactions_gather(c) || c->lessees.withheld) && !had_exclusive_leases(s)) ||
+        ((transactions_gather(c) || c->lessees.withheld) &&
+         !bound_has_answered(s->call, s->session)) ||
         !write_back_record(c, s->session))
         return false;
     s->call->recorded = store_last_stamp(c->store);

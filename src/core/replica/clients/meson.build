@@ -38,6 +38,7 @@ core_sources += files(
   'orphans.c',
   'passes.c',
   'paths.c',
+  'penalties.c',
   'positions.c',
   'prepared.c',
   'programs.c',

@@ -9,7 +9,8 @@
  *                      removed_names.c
  *   lost histories     positions.c
  *   guests             guests.c: machines of which nothing is remembered, and that only read
- *   bound clients      bound.c; bound_leases.c; paths.c, passes.c: the directories above an inode
+ *   bound clients      bound.c; bound_leases.c; penalties.c; paths.c, passes.c: the directories
+ *                      above an inode
  *   restricted ones    confinement.c: the directories that they were granted
  *   leases             client_leases.c: given and asked back; grants.c: who has which;
  *                      lease_supply.c, lease_ahead.c: what goes with an answer; write_back.c;
@@ -48,6 +49,7 @@
 #include "core/replica/clients/locks.h"
 #include "core/replica/clients/passes.h"
 #include "core/replica/clients/paths.h"
+#include "core/replica/clients/penalties.h"
 #include "core/replica/clients/planned_move.h"
 #include "core/replica/clients/positions.h"
 #include "core/replica/clients/prepared.h"
@@ -115,7 +117,8 @@ struct clients {
     struct guests guests;
     struct paths paths;
     struct passes passes;
-    uint32_t withdrawing; /* sessions: bound.h */
+    uint32_t withdrawing;        /* sessions: bound.h */
+    struct hash_table penalties; /* penalties.h */
     struct watchers watchers;
     struct letter *letters;
     uint32_t away_count, missing_count; /* sessions that are AWAY, and MISSING: write_back.h */

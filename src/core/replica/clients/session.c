@@ -123,6 +123,7 @@ void session_forget_all(struct clients *c)
     struct session *session;
     while ((session = RB_MIN(sessions, &c->sessions)))
         session_drop(c, session);
+    penalties_free(c);
 }
 
 static bool load_one(void *ctx, const struct object_key *key, const struct object_version *version)
@@ -131,6 +132,8 @@ static bool load_one(void *ctx, const struct object_key *key, const struct objec
     if (key->kind != OBJECT_SESSION || object_is_of_chunk(key))
         return false;
     if (object_key_equal(key, &(struct object_key)GROUP_OBJECT))
+        return true;
+    if (penalties_load(ctx, key, version->value))
         return true;
     if (key->ino == ANSWERS_SESSION) {
         if (key->sub != SESSION_MARK)

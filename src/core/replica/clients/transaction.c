@@ -229,6 +229,11 @@ static bool is_alone(const struct clients *c)
            is_alone_for_long(c);
 }
 
+const struct transaction *transactions_awaited(const struct clients *c)
+{
+    return is_alone(c) ? transaction_find(c, c->transactions.alone) : nullptr;
+}
+
 bool transaction_has_precedence(const struct transaction *t)
 {
     return t->clients->transactions.alone == t->id && is_alone_for_long(t->clients);
@@ -258,6 +263,14 @@ static bool has_too_many(const struct transactions *all, uint64_t session)
     return own >= SESSION_TRANSACTIONS_MAX || all->count >= VOLUME_TRANSACTIONS_MAX;
 }
 
+/* Only its client says so. PN2 of penalties.h */
+static bool has_lost(const struct call *call)
+{
+    const struct session *session = bound_session_of(call);
+    return (call->request.op.flags & FS_BEGIN_ALONE) &&
+           !(session && penalty_applies(call->clients, session));
+}
+
 /* Asked for twice, it begins once. */
 static enum err begin(struct clients *c, struct call *call)
 {
@@ -270,7 +283,9 @@ static enum err begin(struct clients *c, struct call *call)
         return ERR_LIMIT;
     if (!t && must_doubt(c))
         return ERR_ABORTED;
-    bool lost = op->flags & FS_BEGIN_ALONE;
+    const bool lost = has_lost(call);
+    if (!lost)
+        call->request.op.flags &= ~(uint32_t)FS_BEGIN_ALONE; /* for the scheduler */
     if (!t)
         t = transaction_make(c, call->session, op);
     if (lost && !is_alone(c)) {
@@ -284,11 +299,6 @@ static enum err begin(struct clients *c, struct call *call)
         c->host->begun(c->hosting, call, t);
     call->request.seen = t->at;
     return OK;
-}
-
-static bool has_lost(const struct call *call)
-{
-    return call->request.op.flags & FS_BEGIN_ALONE;
 }
 
 /* T5. As with locks: who wants to be alone waits until nobody is there, and who comes after it

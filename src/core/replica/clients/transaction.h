@@ -96,6 +96,8 @@ void transaction_leave(struct call *call);
 void transactions_end(struct clients *c, uint64_t session);
 /* Must a change of somebody else than `txn` (0: of no transaction) wait? */
 bool transactions_hold(const struct clients *c, uint64_t txn);
+/* T5: the one that is alone now, or NULL. */
+const struct transaction *transactions_awaited(const struct clients *c);
 /* T5: others wait for it, even beyond timing.failover. */
 bool transaction_has_precedence(const struct transaction *t);
 /* Has it made this inode? */
