@@ -42,6 +42,7 @@ PRIMARY = (
     'bound_group_believed',
     'bound_check_believed',
     'bound_time_believed',
+    'bound_ctime_believed',
     'bound_number_used_again',
     'bound_lists_any_directory',
     'bound_gets_any_attribute',

@@ -11,7 +11,8 @@
 #define MUTANT_TABLE_BOUND(X)                                                                      \
     X(bound_group_believed, "a bound client's request runs with the group that it names")          \
     X(bound_check_believed, "a bound client may say that it has checked the permissions")          \
-    X(bound_time_believed, "a bound client's change has the time that it names")                   \
+    X(bound_time_believed, "a bound client's change has a future time if it names one")            \
+    X(bound_ctime_believed, "a bound client may give its files an old ctime")                      \
     X(bound_number_used_again, "a bound client may give one inode number twice")                   \
     X(bound_lists_any_directory, "a bound client is sent names that its user may not list")        \
     X(bound_gets_any_attribute, "a bound client is sent attributes that its user may not read")    \

@@ -9,6 +9,7 @@
 
 struct digest {
     struct workspace *ws;
+    bool ignores_ctime;
     uint64_t sum; /* so the order of the inodes does not matter */
 };
 
@@ -35,7 +36,9 @@ static bool add_inode(void *ctx, const struct ws_found *object)
     if (object->key.kind != OBJECT_INODE || !ws_supplied(digest->ws, object->key, &before) ||
         inode_decode(&digest->ws->arena, object->key.ino, before.value, &inode) != OK)
         return true;
-    const struct fs_attr attr = inode_attr(&inode);
+    struct fs_attr attr = inode_attr(&inode);
+    if (digest->ignores_ctime) /* the mtime then tells two changes with one version apart */
+        attr.ctime = attr.mtime;
     digest->sum += digest_of(&attr);
     return true;
 }
@@ -48,6 +51,13 @@ uint64_t fs_precondition_of(const struct fs_attr *attr)
 uint64_t fs_precondition(struct workspace *ws)
 {
     struct digest digest = {.ws = ws};
+    ws_each_object(ws, true, add_inode, &digest);
+    return digest.sum;
+}
+
+uint64_t fs_precondition_without_ctime(struct workspace *ws)
+{
+    struct digest digest = {.ws = ws, .ignores_ctime = true};
     ws_each_object(ws, true, add_inode, &digest);
     return digest.sum;
 }

@@ -81,6 +81,8 @@ static enum err admit_operation(const struct fs_cred *user, bool written_back, s
     op->life = 0;
     if (written_back ? !fs_may_be_written_back(op) : op->new_ino != 0)
         return ERR_INVAL;
+    if (!written_back && op->code != FS_BEGIN) /* its time only orders transactions */
+        op->now = 0;
     if (frames_transaction(op))
         return OK;
     if (!binding_permits(op))
@@ -90,8 +92,6 @@ static enum err admit_operation(const struct fs_cred *user, bool written_back, s
     if (MUTANT(bound_group_believed))
         op->cred.gid = claimed.gid;
     op->cred.checked = MUTANT(bound_check_believed) && claimed.checked;
-    if (!written_back)
-        op->now = 0;
     return OK;
 }
 

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "../mutants.h"
+#include "core/fs/precondition.h"
 #include "core/replica/clients/penalties.h"
 #include "core/replica/primary_backup/users.h"
 #include "core/wire/binding.h"
@@ -31,6 +32,7 @@ struct world {
     uint64_t lent;   /* the first inode number of AGENT */
     uint32_t groups; /* so many of the user's are in force */
     struct text scopes;
+    struct message_resume resume;
     bool counts_work; /* which the simulator does only within an event */
     struct env_timer arrival;
     struct message *arriving;
@@ -62,6 +64,7 @@ static struct asked send_bound(struct world *w, struct fs_op op, bool written_ba
                         .scopes = {(const uint8_t *)w->scopes.data, w->scopes.len},
                         .request = {.op = op,
                                     .caches = true,
+                                    .resume = w->resume,
                                     .user_digest = binding_digest(&user),
                                     .behind = {.able = true, .sequence = sequence}}};
     m.request.behind.first = sequence ? sequence : w->sequence + 1;
@@ -188,6 +191,70 @@ static void unsent_changes_have_the_former_groups(void **state)
     assert_int_equal(as_user(w, write_to(inside), false), ERR_ACCES);
     manager_pass(&w->m, BOUND_HOLD * FAILOVER + FAILOVER);
     assert_true(rm_follow_users(w->m.manager, user_of, w));
+}
+
+/* --- times: WD7 of bound_leases.h --- */
+
+static int64_t wall_ns(const struct world *w)
+{
+    return (int64_t)w->m.env->ops->wall_ns(w->m.env);
+}
+
+static struct fs_attr attr_of(struct world *w, uint64_t ino)
+{
+    assert_int_equal(as_user(w, OP(.code = FS_GETATTR, .ino = ino), false), OK);
+    return w->reply.reply.result.attr;
+}
+
+static struct fs_attr write_back_at(struct world *w, uint64_t ino, int64_t time)
+{
+    struct fs_op op = write_to(ino);
+    op.now = time;
+    assert_int_equal(as_user(w, op, true), OK);
+    return attr_of(w, ino);
+}
+
+static void a_ctime_only_rises(void **state)
+{
+    struct world *w = *state;
+    const uint64_t file = make_own(w, FS_ROOT_INO, "own");
+    assert_int_equal(as_user(w, write_to(file), false), OK);
+    manager_pass(&w->m, FAILOVER / 2);
+    const int64_t honest = wall_ns(w) - (int64_t)FAILOVER / 4;
+    assert_int_equal(write_back_at(w, file, honest).ctime, honest);
+    assert_int_equal(write_back_at(w, file, honest).ctime, honest + 1);
+    assert_int_equal(write_back_at(w, file, honest - (int64_t)MS).ctime, honest + 2);
+    const int64_t ahead = write_back_at(w, file, wall_ns(w) + (int64_t)FAILOVER).ctime;
+    assert_int_equal(as_user(w, write_to(file), false), OK);
+    assert_int_equal(w->reply.reply.result.attr.ctime, ahead + 1);
+}
+
+static void a_late_change_keeps_only_its_mtime(void **state)
+{
+    struct world *w = *state;
+    const uint64_t file = make_own(w, FS_ROOT_INO, "own");
+    assert_int_equal(as_user(w, write_to(file), false), OK);
+    const int64_t then = wall_ns(w) + (int64_t)MS;
+    manager_pass(&w->m, 100 * FAILOVER);
+    const int64_t oldest = wall_ns(w) - (int64_t)FAILOVER;
+    const struct fs_attr attr = write_back_at(w, file, then);
+    assert_in_range(attr.ctime, oldest, wall_ns(w));
+    assert_int_equal(attr.mtime, then);
+    struct fs_attr answered = attr; /* as its client has it, and bases the next change on */
+    answered.ctime = answered.version = then;
+    w->resume = (struct message_resume){.replay = REPLAY_IF_UNCHANGED,
+                                        .precondition = fs_precondition_of(&answered)};
+    assert_int_equal(as_user(w, write_to(file), true), OK);
+    assert_int_equal(as_user(w, write_to(file), true), ERR_ABORTED);
+}
+
+static void a_commit_has_the_time_of_the_replica(void **state)
+{
+    const struct fs_cred user = user_of(*state, USER);
+    struct message m = {.kind = MESSAGE_REQUEST,
+                        .request.op = {.code = FS_COMMIT, .txn = 1, .now = 1}};
+    assert_int_equal(binding_admit(&user, true, &m), OK);
+    assert_int_equal(m.request.op.now, 0);
 }
 
 /* --- penalties.h --- */
@@ -416,6 +483,9 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         TEST(former_groups_end_with_the_command),
         TEST(unsent_changes_have_the_former_groups),
+        TEST(a_ctime_only_rises),
+        TEST(a_late_change_keeps_only_its_mtime),
+        TEST(a_commit_has_the_time_of_the_replica),
         TEST(new_sessions_do_not_renew_the_hold),
         TEST(nor_does_a_return_before_the_suspension),
         TEST(sessions_in_stock_share_one_hold),

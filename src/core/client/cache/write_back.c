@@ -235,6 +235,11 @@ static struct owed *owed_new(struct remote *remote, const struct fs_op *op, uint
     return owed;
 }
 
+static uint64_t precondition(const struct remote *remote, struct workspace *ws)
+{
+    return remote->user.digest ? fs_precondition_without_ctime(ws) : fs_precondition(ws);
+}
+
 /* JR1 of journal/recording.c. `request` has been executed on the cache. */
 static void record(struct remote *remote, struct owed *owed, struct request *request,
                    uint64_t data_sum)
@@ -242,7 +247,7 @@ static void record(struct remote *remote, struct owed *owed, struct request *req
     struct unsent_change change = {.sequence = owed->sequence,
                                    .precondition = owed->entry
                                                        ? owed->entry->kept.change.precondition
-                                                       : fs_precondition(&request->ws),
+                                                       : precondition(remote, &request->ws),
                                    .subject = request->result.attr.ino,
                                    .size_after = request->result.attr.size};
     memcpy(change.touched, owed->touched, sizeof change.touched);

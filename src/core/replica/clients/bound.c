@@ -9,7 +9,7 @@
 #include "core/replica/clients/private.h"
 #include "core/wire/binding.h"
 
-#define BOUND_MARK UINT64_C(0xfffffff1) /* the slot that has `writes_since` */
+#define BOUND_MARK UINT64_C(0xfffffff1) /* the slot that says that a session is bound */
 
 uint64_t bound_hold_ns(const struct clients *c)
 {
@@ -239,25 +239,14 @@ bool clients_follow_users(struct clients *c, bound_user_fn *user_of, void *ctx)
 
 bool bound_record(struct clients *c, struct session *session)
 {
-    uint8_t mark[8] = {0};
-    struct cursor cur = cursor_over(mark, sizeof mark);
-    const uint64_t now = c->env->ops->wall_ns(c->env);
-    if (!session->bound.is_bound)
-        return true;
-    put_u64(&cur, now);
-    if (session_put(c, session->id, BOUND_MARK, (struct bytes){mark, sizeof mark}, false) != OK)
-        return false;
-    session->bound.writes_since = (int64_t)now;
-    return true;
+    static const uint8_t mark[] = {1};
+    return !session->bound.is_bound ||
+           session_put(c, session->id, BOUND_MARK, (struct bytes){mark, sizeof mark}, false) == OK;
 }
 
-void bound_load(struct session *session, uint64_t slot, struct bytes value)
+void bound_load(struct session *session, uint64_t slot)
 {
-    struct cursor cur = cursor_over(value.data, value.len);
-    if (slot != BOUND_MARK)
-        return;
-    session->bound.is_bound = true;
-    session->bound.writes_since = (int64_t)get_u64(&cur);
+    session->bound.is_bound |= slot == BOUND_MARK;
 }
 
 void bound_free(struct clients *c, struct session *session)

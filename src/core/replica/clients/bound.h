@@ -48,7 +48,6 @@ struct bound_session {
     bool is_withdrawing;
     uint64_t withdrawn_ns;    /* when that began */
     uint64_t withdrawals;     /* so far */
-    int64_t writes_since;     /* wall clock: it has answered no change before; 0: nor since */
     struct hash_table passes; /* passes.h */
 };
 
@@ -58,6 +57,7 @@ struct bound_call {
     bool has_passes;      /* passes.h: its check rests only on passes, */
     uint64_t withdrawals; /* which its session had after so many */
     bool is_by_owner;     /* paths.c, PA9 */
+    bool has_other_time;  /* than its client gave it: WD5 and WD7 of bound_leases.h */
     /* penalties.c; the call may be any client's */
     uint32_t awaited_uid;
     uint64_t awaits_since; /* that user's leases; 0: it does not */
@@ -108,7 +108,7 @@ void bound_tick(struct clients *c);
 
 /* It is about to get its first exclusive lease. False: that cannot be recorded. */
 bool bound_record(struct clients *c, struct session *session);
-void bound_load(struct session *session, uint64_t slot, struct bytes value);
+void bound_load(struct session *session, uint64_t slot);
 void bound_free(struct clients *c, struct session *session);
 
 #endif

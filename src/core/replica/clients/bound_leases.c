@@ -35,13 +35,15 @@ bool bound_may_cache(const struct clients *c, const struct session *session,
 
 /* --- changes that are written back --- */
 
-static bool is_plausible(const struct call *call, int64_t time)
+static int64_t wall_ns(const struct clients *c)
 {
-    const struct clients *c = call->clients;
-    const struct session *session = bound_session_of(call);
-    const int64_t now = (int64_t)c->env->ops->wall_ns(c->env), margin = (int64_t)c->timing.failover;
-    const int64_t since = session ? session->bound.writes_since : 0;
-    return since && time >= since - margin && time <= now + margin;
+    return (int64_t)c->env->ops->wall_ns(c->env);
+}
+
+/* WD5 */
+static bool is_plausible(const struct clients *c, int64_t time)
+{
+    return passes_apply(c) && time > 0 && time <= wall_ns(c) + (int64_t)c->timing.failover;
 }
 
 void bound_arrived(struct call *call)
@@ -52,8 +54,10 @@ void bound_arrived(struct call *call)
         call->able = false;
         call->sequence = call->after = call->first = 0;
     }
-    if (cred_of(call)->bound && !is_plausible(call, call->now) && !MUTANT(bound_time_believed))
+    if (cred_of(call)->bound && !is_plausible(call->clients, call->now) &&
+        !MUTANT(bound_time_believed))
         call->request.op.now = call->now = 0;
+    call->bound.has_other_time = !call->now;
 }
 
 static bool writes_own(void *ctx, const struct ws_found *object)
@@ -85,6 +89,64 @@ enum err bound_permits(struct call *call)
         if (!has_unused_number(one))
             return ERR_PERM;
     return ws_each_object(&call->request.ws, true, writes_own, call) ? OK : ERR_PERM;
+}
+
+static bool raise_to(int64_t *time, int64_t least)
+{
+    const bool is_lower = *time < least;
+    if (is_lower)
+        *time = least;
+    return is_lower;
+}
+
+/* `was` has the mode 0 if the inode is new. False: it stays as it is. */
+static bool raise_times(struct inode *is, const struct inode *was, int64_t oldest)
+{
+    const bool is_changed = !was->mode || is->version != was->version || is->ctime != was->ctime;
+    const bool follows = was->mode && was->ctime >= oldest && was->ctime < INT64_MAX;
+    bool raised = is_changed && raise_to(&is->ctime, follows ? was->ctime + 1 : oldest);
+    if (!was->mode)
+        raised |= raise_to(&is->btime, oldest);
+    if (is->closed.number != was->closed.number)
+        raised |= raise_to(&is->closed.at, oldest);
+    return raised;
+}
+
+static void correct_attr(struct fs_attr *attr, const struct inode *inode)
+{
+    if (attr->ino != inode->ino)
+        return;
+    attr->ctime = inode->ctime;
+    attr->btime = inode->btime;
+}
+
+static bool raise_times_of(void *ctx, const struct ws_found *object)
+{
+    struct call *call = ctx;
+    struct workspace *ws = &call->request.ws;
+    const int64_t oldest = wall_ns(call->clients) - (int64_t)call->clients->timing.failover;
+    struct object_version before;
+    struct inode is, was = {};
+    if (object->key.kind != OBJECT_INODE || !object->version.present ||
+        inode_decode(&ws->arena, object->key.ino, object->version.value, &is) != OK ||
+        (ws_supplied(ws, object->key, &before) &&
+         inode_decode(&ws->arena, is.ino, before.value, &was) != OK) ||
+        !raise_times(&is, &was, oldest))
+        return true;
+    ws_put(ws, object->key, inode_encode(&ws->arena, &is));
+    correct_attr(&call->request.result.attr, &is);
+    correct_attr(&call->request.result.attr2, &is);
+    call->bound.has_other_time = true;
+    return true;
+}
+
+/* The version and the mtime stay as the client has answered them. So its later changes still meet
+ * their preconditions (core/fs/precondition.h), however late they come. */
+void bound_raise_times(struct call *call)
+{
+    if (bound_call_is(&call->bound) && call->change && !call->request.op.txn &&
+        passes_apply(call->clients) && !MUTANT(bound_ctime_believed))
+        ws_each_object(&call->request.ws, true, raise_times_of, call);
 }
 
 /* It is checked against the state before the batch. That is enough, because a batch changes only

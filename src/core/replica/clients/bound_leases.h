@@ -12,9 +12,11 @@
  *        leased inode was found. So a closing finds every cache that it concerns.
  *   WD4  Exclusive leases are for inodes that its user owns. A change that is written back writes
  *        no others, and is checked like any change.
- *   WD5  The time of such a change lies between the session's first exclusive lease and now, give
- *        or take `failover`. Otherwise the replica's own time replaces it.
+ *   WD5  The time of such a change is at most `failover` ahead. Otherwise the replica's own time
+ *        replaces it. It may be old, because an owner may choose the mtime anyway.
  *   WD6  The number of a new inode is lent to the session, and the store knows no inode of it.
+ *   WD7  A change outside transactions raises the ctime of each inode that it changes, to at least
+ *        `failover` before its commit. No birth time or time of a version is older either.
  */
 #ifndef PACTFS_REPLICA_CLIENTS_BOUND_LEASES_H
 #define PACTFS_REPLICA_CLIENTS_BOUND_LEASES_H
@@ -32,6 +34,8 @@ bool bound_may_cache(const struct clients *c, const struct session *session,
 void bound_arrived(struct call *call);
 /* WD4, WD6: before the commit of a call and its batch. OK, or PERM. */
 enum err bound_permits(struct call *call);
+/* WD7: then, it corrects the inodes that they write. */
+void bound_raise_times(struct call *call);
 /* May it be executed in the batch that `head` leads? */
 bool bound_may_follow(const struct call *head, struct call *call);
 

@@ -330,9 +330,8 @@ static void supply(struct supply *s, bool committed)
 static bool is_known_there(const struct supply *s)
 {
     const struct call *call = s->call;
-    const bool has_other_time = bound_call_is(&call->bound) && !call->now; /* bound_leases.h, WD5 */
     return call->sequence && s->ino_count == 0 && !s->others && !call->stateless.irregular &&
-           !has_other_time;
+           !call->bound.has_other_time;
 }
 
 static void fill_reply(struct call *call, struct session *session)

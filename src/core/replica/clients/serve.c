@@ -453,6 +453,7 @@ static enum err record(struct request *request)
      * between would count as having seen the change. */
     if (!stamp_equal(executed, store_last_stamp(c->store)))
         return ERR_CONFLICT;
+    bound_raise_times(call);
     call->stepped |= request->result.again;
     request->answered = call->sequence != 0;
     watchers_committing(call);

@@ -148,7 +148,7 @@ static bool load_one(void *ctx, const struct object_key *key, const struct objec
     }
     struct session *session = session_add(ctx, key->ino);
     locks_loaded(session, key->sub);
-    bound_load(session, key->sub, version->value);
+    bound_load(session, key->sub);
     holdings_load(ctx, session, key->sub, version->value);
     suspension_load(session, key->sub, version);
     removed_names_load(ctx, session, key->sub, version->value);

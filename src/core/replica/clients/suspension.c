@@ -281,6 +281,9 @@ enum err suspension_permits(struct call *call)
     if (call->replay == REPLAY_NONE || call->stepped)
         return OK;
     INVARIANT(!call->caches);
-    const bool holds = fs_precondition(&call->request.ws) == call->precondition;
+    struct workspace *ws = &call->request.ws;
+    const bool is_bound = bound_call_is(&call->bound) && call->sequence;
+    const bool holds =
+        (is_bound ? fs_precondition_without_ctime(ws) : fs_precondition(ws)) == call->precondition;
     return holds && !removed_names_conflict(call) ? OK : ERR_ABORTED;
 }
