@@ -64,6 +64,28 @@ class Quotas(site.Case):
         self.wait_for('the history has expired', lambda: self.account(ANN)['used_history_bytes'] == 0)
         self.assertEqual(self.write(ANN, 'file', 2), '')
 
+    def test_unlinked_files_count_only_while_they_are_open(self):
+        self.begin(1, 'size=64M')
+        self.set_quota(ANN, '4M')
+        fill = 'dd if=/dev/urandom of=file bs=1M count=3 iflag=fullblock conv=fsync status=none'
+        self.assertIn('quota exceeded', self.shell(ANN, ''.join(f'{fill}; exec {fd}<file; rm file; ' for fd in (3, 4, 5)) + 'true'))
+        self.assertEqual(self.shell(ANN, f'rm -f file; for round in 1 2 3 4 5; do {fill}; rm file; done'), '')
+
+    def test_last_versions_count_beyond_the_retention(self):
+        self.begin(1, 'versions=close(1s)*3')
+        self.set_quota(ANN, '100M')
+
+        def history_is(mib):
+            self.wait_for(f'{mib} MiB are history', lambda: self.account(ANN)['used_history_bytes'] == mib * MIB)
+        self.assertEqual([self.write(ANN, 'file', 1) for _ in range(5)], [''] * 5)
+        history_is(2)
+        self.assertEqual(self.write(ANN, 'new', 2) + self.shell(ANN, 'mv new file') + self.write(ANN, 'file', 2), '')
+        history_is(3)
+        self.node.run('volume', 'set', 'v', 'versions=close(1s)*2', '--yes')
+        history_is(2)
+        self.assertEqual(self.shell(ANN, 'rm file'), '')
+        history_is(0)
+
     def test_history_of_chunks(self):
         self.begin(1, 'versions=write(7d)', 'data=chunks')
         self.set_quota(ANN, '1G')

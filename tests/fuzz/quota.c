@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "core/base/assert.h"
-#include "core/fs/quota_state.h"
+#include "core/fs/quota_kept.h"
 
 /* What could be read is read again from what is written for it. */
 static void read_records(struct bytes value)
@@ -44,6 +44,16 @@ static void read_annex(struct bytes value)
         quota_standing_decode(quota_standing_encode(&state.standing, again), &state.standing));
 }
 
+static void read_kept(struct bytes value)
+{
+    struct kept_versions kept;
+    uint8_t again[QUOTA_KEPT_BYTES];
+    if (!quota_kept_decode(value, &kept))
+        return;
+    quota_kept_charge(&kept, &(struct inode){.pages = 3, .closed.number = 7}, 2);
+    INVARIANT(quota_kept_decode(quota_kept_encode(&kept, again), &kept));
+}
+
 /* The first byte chooses. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -56,6 +66,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (data[0] & 1) {
         read_records(value);
         read_annex(value);
+        read_kept(value);
         return 0;
     }
     if (quota_read_wish(value, &wish))

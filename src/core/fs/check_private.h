@@ -14,6 +14,7 @@ struct fs_check_node {
     uint64_t ino, size, pages, parent, entries, xattr_bytes, tree;
     uint32_t mode, nlink, uid, gid;
     /* what was found */
+    uint64_t kept_pages; /* quota_kept.h */
     uint64_t found_pages, found_entries, found_xattr_bytes;
     uint32_t names, subdirs;
     uint32_t long_pages; /* of attributes that lie in blocks, less the pages found */

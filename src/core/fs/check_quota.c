@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "core/fs/check_private.h"
-#include "core/fs/quota_state.h"
+#include "core/fs/quota_kept.h"
 
 void check_quota_name(node *dir, const node *child)
 {
@@ -54,6 +54,20 @@ static bool read_annex(const struct object_key *key, struct bytes value)
                                 : quota_standing_decode(value, &standing));
 }
 
+/* QK2, QK4 */
+static bool read_kept(struct fs_check *check, uint64_t ino, struct bytes value)
+{
+    struct kept_versions kept;
+    node *file = check_find(check, ino);
+    if (!quota_kept_decode(value, &kept))
+        return false;
+    if (file && file->nlink)
+        file->kept_pages = quota_kept_pages(&kept);
+    else
+        check_report(check, "versions of the removed inode %" PRIu64 " count for a quota", ino);
+    return true;
+}
+
 void check_quota_record(struct fs_check *check, const struct object_key *key, struct bytes value)
 {
     bool use, good = false;
@@ -62,7 +76,9 @@ void check_quota_record(struct fs_check *check, const struct object_key *key, st
     node *dir;
     switch (account.type) {
     case QUOTA_HEAD:
-        if (quota_is_annex(key))
+        if (quota_kept_inode(key))
+            good = read_kept(check, quota_kept_inode(key), value);
+        else if (quota_is_annex(key))
             good = read_annex(key, value);
         else
             good = check->counts = quota_head_decode(value, &check->head);
@@ -106,6 +122,10 @@ static struct fs_check_account *find_account(struct fs_check *check, enum quota_
 static void count_for(struct fs_check *check, enum quota_type type, uint64_t id, const node *n)
 {
     struct fs_check_account *a = find_account(check, type, id);
+    if (a)
+        a->found.retained += n->nlink ? n->kept_pages * PAGE_BYTES : quota_of_orphan(n->pages);
+    if (!n->nlink)
+        return;
     if (!a) {
         check_report(check, "inode %" PRIu64 " counts for %s %" PRIu64 ", which has no record",
                      n->ino, quota_type_name(type), id);
@@ -141,10 +161,14 @@ static void judge_account(struct fs_check *check, const struct fs_check_account 
     if (a->use.files != a->found.files)
         check_report(check, "%s %" PRIu64 " has %" PRIu64 " files, it is said; it is %" PRIu64,
                      name, a->account.id, a->use.files, a->found.files);
+    if (a->use.retained > a->found.retained) /* Q4 */
+        check_report(check, "%s %" PRIu64 " is charged for %" PRIu64 " bytes, but retains %" PRIu64,
+                     name, a->account.id, a->use.retained, a->found.retained);
     if (owner || !a->limited)
         return;
     const node *dir = check_find(check, a->account.id);
-    const node *parent = dir && dir->tree == dir->ino ? check_find(check, dir->parent) : NULL;
+    const bool has_name = dir && dir->nlink; /* a removed one stays below its last quota */
+    const node *parent = has_name && dir->tree == dir->ino ? check_find(check, dir->parent) : NULL;
     if (parent && dir != parent && !parent->gone_through_later && parent->tree != a->limit.above)
         check_report(check, "directory %" PRIu64 " counts for another quota than its parent",
                      a->account.id);
@@ -154,7 +178,7 @@ void check_quota_end(struct fs_check *check)
 {
     for (size_t i = 0; i < check->count; i++) {
         const node *n = &check->nodes[i];
-        if (n->nlink && (check->counts || n->tree))
+        if (check->counts || n->tree)
             count_node(check, n);
         if (n->mixed && !n->gone_through_later)
             check_report(check, "directory %" PRIu64 ": something in it counts for another quota",

@@ -60,14 +60,14 @@ bool quota_limit_decode(struct bytes value, struct quota_limit *out)
 
 struct bytes quota_use_encode(const struct quota_use *use, uint8_t *out)
 {
-    return encode(false, (uint64_t[NUMBERS]){use->pages, use->files}, out);
+    return encode(false, (uint64_t[NUMBERS]){use->pages, use->files, use->retained}, out);
 }
 
 bool quota_use_decode(struct bytes value, struct quota_use *out)
 {
     uint64_t numbers[NUMBERS];
     bool flag, good = decode(value, &flag, numbers);
-    *out = (struct quota_use){numbers[0], numbers[1]};
+    *out = (struct quota_use){numbers[0], numbers[1], numbers[2]};
     return good;
 }
 

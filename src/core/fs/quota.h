@@ -4,8 +4,9 @@
  *
  * Definitions
  *   account  a user, a group, or a directory with a limit: that with all that lies below it
- *   use      how many pages of data and how many inodes belong to an account; what has no name
- *            any more, because it is only open yet, belongs to none
+ *   use      how many pages of data and how many inodes with a name belong to an account, and how
+ *            many bytes it retains: in inodes without a name, and in the last numbered versions
+ *            of files (quota_kept.h)
  *   tree     of an inode: the directory whose account it belongs to, by its number; 0: none
  *   above    of a directory with a limit: the tree that it lies in
  *
@@ -19,7 +20,8 @@
  *   Q3  The use of a user or group is the sum over its inodes with numbers up to `counted` of the
  *       head. It is kept only while somebody has a limit, or used to: then there is a head.
  *   Q4  Uses change in the same record as the inodes (replica/quota_use.c). Nothing else writes
- *       them, but who counts (replica/quota_work.c).
+ *       them, but who counts (replica/quota_work.c). The retained bytes are never more than Q2
+ *       and Q3 say. They are fewer for a while if release 0.6 has unlinked a file.
  *
  * Defaults, soft limits and old versions are in quota_state.h.
  *
@@ -74,7 +76,16 @@ static inline bool quota_has_terms(const struct quota_terms *terms)
 
 struct quota_use {
     uint64_t pages, files;
+    uint64_t retained; /* bytes; release 0.6 ignores them */
 };
+
+#define QUOTA_INODE_BYTES 256u /* an estimate, so that empty files are not free */
+
+/* The bytes that an inode without a name retains. */
+static inline uint64_t quota_of_orphan(uint64_t pages)
+{
+    return QUOTA_INODE_BYTES + pages * PAGE_BYTES;
+}
 
 struct quota_head {
     uint64_t counted; /* UINT64_MAX: all */

@@ -382,11 +382,11 @@ struct listing {
 static enum err add_report(struct fs_call *call, struct quota_account account, struct listing *out)
 {
     struct quota_report report;
-    struct quota_limit limit;
+    struct quota_state state;
     enum err err = look_at(call, account, &report);
-    if (err == OK && account.type == QUOTA_DIRECTORY)
-        err = get_limit(call, account, &limit);
-    if (err != OK || (account.type == QUOTA_DIRECTORY && limit.ending))
+    if (err == OK)
+        err = get_state(call, account, &state);
+    if (err != OK || quota_is_ending(&state))
         return err;
     out->len += quota_print(&report, out->text + out->len);
     out->text[out->len++] = '\n';

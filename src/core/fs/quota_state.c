@@ -126,12 +126,18 @@ enum err quota_load(const struct quota_source *source, struct quota_account acco
 
 /* --- history: Q7 --- */
 
-uint64_t quota_history(const struct quota_state *state)
+static uint64_t superseded_bytes(const struct quota_state *state)
 {
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < state->standing.count; i++)
         bytes += state->standing.charges[i].bytes;
     return bytes;
+}
+
+uint64_t quota_history(const struct quota_state *state)
+{
+    const uint64_t bytes = superseded_bytes(state);
+    return bytes > state->use.retained ? bytes : state->use.retained;
 }
 
 static uint64_t allowance(const struct quota_state *state)
@@ -142,7 +148,8 @@ static uint64_t allowance(const struct quota_state *state)
 
 uint64_t quota_ceiling(const struct quota_state *state, const struct version_window *time)
 {
-    return time->keep_ns && state->limit.bytes ? state->limit.bytes + allowance(state) : 0;
+    const bool has_history = time->keep_ns || state->use.retained;
+    return has_history && state->limit.bytes ? state->limit.bytes + allowance(state) : 0;
 }
 
 static void charge(struct quota_standing *standing, uint64_t bytes,
@@ -223,7 +230,7 @@ void quota_age(struct quota_state *state, const struct version_window *time)
     struct quota_standing *standing = &state->standing;
     const uint64_t ceiling = quota_ceiling(state, time);
     uint32_t kept = 0;
-    for (uint32_t i = 0; ceiling && i < standing->count; i++)
+    for (uint32_t i = 0; ceiling && time->keep_ns && i < standing->count; i++)
         if (standing->charges[i].at_ns > time->from_ns)
             standing->charges[kept++] = standing->charges[i];
     standing->count = kept;
@@ -265,6 +272,14 @@ static uint64_t sum(uint64_t was, int64_t change)
     return change < 0 ? less(was, (uint64_t)-change) : was + (uint64_t)change;
 }
 
+/* A creation cannot wait for a reclaim (quota_may_delay), so unlinked files that may be closed must
+ * not prevent it at once. */
+static bool may_create(const struct quota_state *state, uint64_t ceiling)
+{
+    return used_bytes(state) + superseded_bytes(state) <= ceiling &&
+           used_bytes(state) + state->use.retained <= ceiling + state->limit.bytes;
+}
+
 /* Beyond the ceiling a user still has to tidy up, which may need chmod and mv. But those add
  * history too, so they have a bound of their own. */
 static bool apply_history(struct quota_state *state, const struct quota_change *change,
@@ -280,8 +295,10 @@ static bool apply_history(struct quota_state *state, const struct quota_change *
         refund(standing, (uint64_t)-change->history);
     if (used_bytes(state) + quota_history(state) <= ceiling)
         return true;
-    if (change->stores || change->pages > 0 || change->files > 0)
+    if (change->stores || change->pages > 0)
         return false;
+    if (change->files > 0 || change->creates)
+        return may_create(state, ceiling);
     if (change->pages < 0 || change->files < 0 || change->history <= 0)
         return true; /* Q8 */
     standing->overdraft += (uint64_t)change->history;
@@ -293,7 +310,8 @@ bool quota_apply(struct quota_state *state, const struct quota_change *change,
 {
     const struct quota_limit limit = quota_enforced(state, time->now_ns);
     struct quota_use *use = &state->use;
-    *use = (struct quota_use){sum(use->pages, change->pages), sum(use->files, change->files)};
+    *use = (struct quota_use){sum(use->pages, change->pages), sum(use->files, change->files),
+                              sum(use->retained, change->retained)};
     follow_use(state, time->now_ns);
     const bool grows = change->pages > 0 || change->nameless;
     const bool beyond =

@@ -4,7 +4,9 @@
  * charge for old versions. quota.h has the accounts, their hard limits and their use.
  *
  * Definitions
- *   history    the bytes of old versions and removed files that are charged to an account
+ *   history    the bytes of old versions and removed files that are charged to an account: those
+ *              that it has superseded within the retention, or those that it retains (quota.h) if
+ *              they are more. The same pages are often among both
  *   ceiling    the most that use and history may be together: the hard limit plus an allowance
  *   overdraft  history that was added beyond the ceiling, by changes that store no data
  *   annex      an account's records of terms and of standing
@@ -14,11 +16,12 @@
  *       its ID is 0.
  *   Q6  A grace period runs from the record that leaves a use above its soft limit, until one
  *       leaves it there no more. After the period the soft limit acts as a hard one.
- *   Q7  History is charged in the record that supersedes the data, if the account has a ceiling. A
- *       charge ends no earlier than the retention of its versions, and at most an eighth later.
+ *   Q7  On a volume with versions, data is charged in the record that supersedes it, if the account
+ *       has a ceiling. A charge ends no earlier than the retention, and at most an eighth later.
  *   Q8  No quota refuses a change that only removes files or pages.
  *   Q9  The annex has keys that release 0.6 never reads when it commits. A volume gets its first
- *       one only when all its replicas have WIRE_FEATURE_QUOTA_TERMS.
+ *       one only when all its replicas have WIRE_FEATURE_QUOTA_TERMS. Nor are retained bytes
+ *       charged before.
  */
 #ifndef PACTFS_FS_QUOTA_STATE_H
 #define PACTFS_FS_QUOTA_STATE_H
@@ -91,13 +94,19 @@ enum err quota_load(const struct quota_source *source, struct quota_account acco
 /* The same, for a state that has its own limit, if any, and its use already. */
 enum err quota_load_annex(const struct quota_source *source, struct quota_state *state);
 
+/* The quota was deleted, or its directory. The records stay until nothing counts for them. */
+static inline bool quota_is_ending(const struct quota_state *state)
+{
+    return state->limit.ending || (state->account.type == QUOTA_DIRECTORY && !state->use.files);
+}
+
 /* --- judging --- */
 
 /* Drops the charges and grace periods that have ended. The functions below need that first. */
 void quota_age(struct quota_state *state, const struct version_window *time);
 
 uint64_t quota_history(const struct quota_state *state);
-/* 0: there is none, because the volume keeps no versions or the account has no limit on bytes. */
+/* 0: there is none, because the account has no limit on bytes, or can have no history now. */
 uint64_t quota_ceiling(const struct quota_state *state, const struct version_window *time);
 /* The limits in force at that time (Q6); 0: none. */
 struct quota_limit quota_enforced(const struct quota_state *state, uint64_t now_ns);
@@ -105,13 +114,23 @@ struct quota_limit quota_enforced(const struct quota_state *state, uint64_t now_
 struct quota_report quota_report_of(const struct quota_state *state,
                                     const struct version_window *time);
 
+/* May the primary delay this operation until unlinked files are reclaimed? A client then must not
+ * wait for it before it says which files it has open. It need not: the reply names no new inode. */
+static inline bool quota_may_delay(const struct fs_op *op)
+{
+    return !op->txn &&
+           (op->code == FS_FALLOCATE || (op->code == FS_WRITE && !(op->flags & FS_WRITE_CHANGES)));
+}
+
 /* What one record does to one account. */
 struct quota_change {
     int64_t pages, files;
     uint64_t nameless; /* pages of a file that grows, and has no name: it must not by itself be
                           larger than what is left */
     int64_t history;   /* bytes; negative when a file without a name gets one */
+    int64_t retained;  /* bytes */
     bool stores;       /* it writes data that a program has given */
+    bool creates;      /* a file without a name */
 };
 
 /* Applies the change. False: the quota forbids it. */

@@ -8,6 +8,7 @@ core_sources += files(
   'lineage.c',
   'manager.c',
   'name_hints.c',
+  'quota_files.c',
   'quota_history.c',
   'quota_survey.c',
   'quota_use.c',

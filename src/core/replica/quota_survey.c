@@ -90,7 +90,7 @@ enum err quota_survey(struct store *store,
         struct quota_state state = {
             .account = e->account, .origin = e->origin, .limit = e->limit, .use = e->use};
         err = quota_load_annex(&source, &state);
-        if (err != OK || state.origin == QUOTA_UNLIMITED || state.limit.ending)
+        if (err != OK || state.origin == QUOTA_UNLIMITED || quota_is_ending(&state))
             continue;
         quota_age(&state, &time);
         each(ctx, &state, &time);

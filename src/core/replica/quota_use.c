@@ -13,6 +13,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/replica/group.h"
+#include "core/replica/quota_files.h"
 #include "core/replica/quota_history.h"
 #include "core/replica/quota_survey.h"
 
@@ -39,8 +40,10 @@ struct tallies {
     const struct write_set *writes;
     enum quota_intent intent;
     bool touches;               /* records of quotas are among the writes */
-    struct version_window time; /* keep_ns is 0 while history cannot be recorded (Q9) */
-    uint64_t *renamed;          /* the directories whose names change, sorted */
+    bool may_annex;             /* Q9 */
+    struct version_window time; /* keep_ns is 0 without that */
+    struct quota_files files;
+    uint64_t *renamed; /* the directories whose names change, sorted */
     size_t renamed_count;
     struct inode owner; /* of the contents that were counted last */
     struct tally *first;
@@ -99,6 +102,13 @@ enum err quotas_know(struct quotas *quotas, struct store *store)
     quotas->idle = false;
     quotas->known = true;
     return OK;
+}
+
+bool quotas_may_annex(const struct quotas *quotas)
+{
+    const struct group *group = quotas->group;
+    return quotas->annexed || !group || !group->ops->all_have ||
+           group->ops->all_have(group, WIRE_FEATURE_QUOTA_TERMS);
 }
 
 /* --- who is near a limit --- */
@@ -303,7 +313,9 @@ static void add(struct tally *tally, const struct quota_change *d)
     tally->change.files += d->files;
     tally->change.nameless += d->nameless;
     tally->change.history += d->history;
+    tally->change.retained += d->retained;
     tally->change.stores |= d->stores;
+    tally->change.creates |= d->creates;
 }
 
 /* For the directory, and all that is above it. */
@@ -333,11 +345,12 @@ static void count_for_all(struct tallies *t, const struct inode *inode,
     add(tally_of(t, (struct quota_account){QUOTA_GROUP, inode->gid}), d);
 }
 
-/* What has no name any more, and is only open yet, counts for nobody. */
 static void count_inode(struct tallies *t, const struct inode *inode, int64_t sign)
 {
     struct quota_change d = {.pages = sign * (int64_t)inode->pages, .files = sign};
-    if (inode->nlink)
+    if (!inode->nlink)
+        d = (struct quota_change){.retained = sign * (int64_t)quota_of_orphan(inode->pages)};
+    if (inode->mode)
         count_for_all(t, inode, &d);
 }
 
@@ -398,6 +411,8 @@ static void charge_contents(struct tallies *t, const struct write *write)
         t->err = history_of_contents(t->store, write, &t->owner, &bytes);
     if (t->err != OK || !t->owner.mode)
         return;
+    if (write->key.kind == OBJECT_BLOCK && t->owner.closed.number)
+        quota_files_note(&t->files, &t->owner)->superseded += bytes / PAGE_BYTES;
     const bool stores =
         write->key.kind == OBJECT_BLOCK && write->action == WRITE_PAGES && t->intent != QUOTA_TRIMS;
     count_for_all(t, &t->owner,
@@ -414,6 +429,8 @@ static void count_inode_write(struct tallies *t, const struct write *write)
         t->err = inode_decode(&t->quotas->arena, write->key.ino, write->value, &is);
     if (t->err == OK && charges_history(t))
         charge_inode(t, &was, &is, value_bytes);
+    if (t->err == OK && (was.closed.number || is.closed.number))
+        quota_files_note(&t->files, &was)->is = is;
     bool same = was.mode && is.mode && was.pages == is.pages && was.tree == is.tree &&
                 was.uid == is.uid && was.gid == is.gid && !was.nlink == !is.nlink;
     if (t->err != OK || same)
@@ -421,7 +438,39 @@ static void count_inode_write(struct tallies *t, const struct write *write)
     count_inode(t, &was, MUTANT(quota_never_shrinks) ? 0 : -1);
     count_inode(t, &is, 1);
     if (is.mode && !is.nlink && is.pages > was.pages)
-        count_for_all(t, &is, &(struct quota_change){.nameless = is.pages});
+        count_for_all(t, &is, &(struct quota_change){.nameless = is.pages, .stores = true});
+    if (is.mode && !is.nlink && !was.mode)
+        count_for_all(t, &is, &(struct quota_change){.creates = true});
+}
+
+struct write quotas_trim_write(uint64_t ino, struct bytes stored)
+{
+    return (struct write){.action = WRITE_PUT, .key = quota_kept_key(ino), .value = stored};
+}
+
+static void note_trimmed(struct tallies *t, uint64_t ino)
+{
+    struct inode inode;
+    load_inode(t, ino, &inode);
+    quota_files_note(&t->files, &inode);
+}
+
+static void count_kept(struct tallies *t, const struct inode *file, int64_t pages)
+{
+    if (pages)
+        count_for_all(t, file, &(struct quota_change){.retained = pages * (int64_t)PAGE_BYTES});
+}
+
+/* Without any quota no charge begins, so that all records of quotas can go. */
+static void count_files(struct tallies *t)
+{
+    const bool has_accounts = t->quotas->counts || t->count;
+    t->err = quota_files_settle(&t->files, charges_history(t) && has_accounts);
+    for (uint32_t i = 0; i < t->files.table.count && t->err == OK; i++) {
+        const struct quota_file *file = quota_files_at(&t->files, i);
+        count_kept(t, &file->was, -(int64_t)file->pages_before);
+        count_kept(t, &file->is, (int64_t)file->pages_after);
+    }
 }
 
 static void count_writes(struct tallies *t)
@@ -432,18 +481,14 @@ static void count_writes(struct tallies *t)
         const struct write *write = &t->writes->items[i];
         if (write->key.kind == OBJECT_INODE)
             count_inode_write(t, write);
+        else if (quota_kept_inode(&write->key))
+            note_trimmed(t, quota_kept_inode(&write->key));
         else if (charges_history(t) &&
                  (object_kind_is_block(write->key.kind) || write->key.kind == OBJECT_XATTR))
             charge_contents(t, write);
     }
-}
-
-/* Q9 */
-static bool may_annex(const struct quotas *quotas)
-{
-    const struct group *group = quotas->group;
-    return quotas->annexed || !group || !group->ops->all_have ||
-           group->ops->all_have(group, WIRE_FEATURE_QUOTA_TERMS);
+    if (t->err == OK)
+        count_files(t);
 }
 
 /* A directory that has got another one above it takes with it all that it uses: what was counted up
@@ -452,9 +497,12 @@ static void move_directory(struct tallies *t, struct tally *tally)
 {
     const int64_t pages = (int64_t)tally->state.use.pages + tally->change.pages;
     const int64_t files = (int64_t)tally->state.use.files + tally->change.files;
-    count_up(t, tally->above, &(struct quota_change){.pages = -pages, .files = -files});
+    const int64_t retained = (int64_t)tally->state.use.retained + tally->change.retained;
+    count_up(t, tally->above,
+             &(struct quota_change){.pages = -pages, .files = -files, .retained = -retained});
     tally->above = tally->state.limit.above;
-    count_up(t, tally->above, &(struct quota_change){.pages = pages, .files = files});
+    count_up(t, tally->above,
+             &(struct quota_change){.pages = pages, .files = files, .retained = retained});
 }
 
 /* An account whose limit is set gets a tally, because its grace period may begin or end. */
@@ -466,7 +514,7 @@ static void follow_limits(struct tallies *t)
         if (!quota_is(&write->key) || write->action != WRITE_PUT)
             continue;
         const struct quota_account account = quota_account_of(&write->key, &use);
-        if ((quota_is_annex(&write->key) || quota_is_default(account)) && !may_annex(t->quotas))
+        if ((quota_is_annex(&write->key) || quota_is_default(account)) && !t->may_annex)
             t->err = ERR_NOTSUP;
         if (use || account.type == QUOTA_HEAD || account.type == QUOTA_MARK)
             continue;
@@ -482,7 +530,7 @@ static void put_use(struct tallies *t, const struct quota_state *state, struct w
 {
     struct write *write = &all->items[all->count++];
     *write = (struct write){.action = WRITE_PUT, .key = quota_use_key(state->account)};
-    if (state->use.pages || state->use.files) {
+    if (state->use.pages || state->use.files || state->use.retained) {
         write->value = quota_use_encode(&state->use, arena_alloc(&t->quotas->arena, QUOTA_BYTES));
         return;
     }
@@ -508,6 +556,26 @@ static void put_standing(struct tallies *t, const struct quota_state *state, str
     t->quotas->annexed = true;
 }
 
+static void put_kept(struct tallies *t, const struct quota_file *file, struct write_set *all)
+{
+    const struct bytes value = file->value, stored = file->stored;
+    if (value.len == stored.len && (!value.len || memcmp(value.data, stored.data, value.len) == 0))
+        return;
+    const struct object_key key = quota_kept_key(file->was.ino);
+    const struct write *given = t->touches ? find_write(t->writes, key) : nullptr;
+    const size_t at = given ? (size_t)(given - t->writes->items) : all->count++;
+    all->items[at] =
+        (struct write){.action = value.len ? WRITE_PUT : WRITE_DELETE, .key = key, .value = value};
+    t->quotas->annexed = true;
+}
+
+static bool fits_without_retained(const struct tallies *t, struct quota_state state,
+                                  const struct quota_change *change)
+{
+    state.use.retained = 0;
+    return quota_apply(&state, change, &t->time);
+}
+
 static enum err settle(struct tallies *t, struct tally *tally, struct write_set *all)
 {
     const struct quota_change *change = &tally->change;
@@ -515,14 +583,16 @@ static enum err settle(struct tallies *t, struct tally *tally, struct write_set 
     uint8_t bytes[QUOTA_ANNEX_BYTES];
     const struct bytes stored = quota_standing_encode(&state->standing, bytes);
     quota_age(state, &t->time);
+    const struct quota_state before = *state;
     const bool fits = quota_apply(state, change, &t->time);
     if (is_near(t->quotas, *state, &t->time)) /* who is refused has to hear of it, too */
         note_account(t->quotas, state->account);
     if (!fits && t->intent < QUOTA_MUST && !MUTANT(quota_unchecked)) {
         MARK(quota_reached);
+        t->quotas->awaits_reclaim = fits_without_retained(t, before, change);
         return ERR_DQUOT;
     }
-    if (change->pages || change->files)
+    if (change->pages || change->files || state->use.retained != before.use.retained)
         put_use(t, state, all);
     put_standing(t, state, stored, all);
     return OK;
@@ -530,15 +600,20 @@ static enum err settle(struct tallies *t, struct tally *tally, struct write_set 
 
 static enum err add_uses(struct tallies *t, struct write_set *all)
 {
-    struct write *items =
-        arena_alloc(&t->quotas->arena, sizeof *items * (t->writes->count + 2 * (size_t)t->count));
+    const size_t most = t->writes->count + 2 * (size_t)t->count + t->files.table.count;
+    struct write *items = arena_alloc(&t->quotas->arena, sizeof *items * most);
     memcpy(items, t->writes->items, sizeof *items * t->writes->count);
     *all = (struct write_set){items, t->writes->count};
     for (struct tally *tally = t->first; tally && t->err == OK; tally = tally->next) {
-        const struct quota_change *change = &tally->change;
-        if (change->pages || change->files || change->nameless || change->history || tally->is_set)
+        struct quota_change *change = &tally->change;
+        if (!t->may_annex && change->retained > 0) /* Q9 */
+            change->retained = 0;
+        if (change->pages || change->files || change->nameless || change->history ||
+            change->retained || tally->is_set)
             t->err = settle(t, tally, all);
     }
+    for (uint32_t i = 0; i < t->files.table.count && t->err == OK; i++)
+        put_kept(t, quota_files_at(&t->files, i), all);
     return t->err;
 }
 
@@ -546,6 +621,7 @@ enum err quotas_add(struct quotas *quotas, struct store *store, const struct wri
                     enum quota_intent intent, struct write_set *all)
 {
     *all = *writes;
+    quotas->awaits_reclaim = false;
     enum err err = quotas_know(quotas, store);
     if (err != OK || writes->count == 0)
         return err;
@@ -559,14 +635,18 @@ enum err quotas_add(struct quotas *quotas, struct store *store, const struct wri
                         .writes = writes,
                         .intent = intent,
                         .touches = touches,
-                        .time = store_version_window(store)};
-    if (t.time.keep_ns && !may_annex(quotas))
+                        .may_annex = quotas_may_annex(quotas),
+                        .time = store_version_window(store),
+                        .files = {.store = store, .arena = &quotas->arena}};
+    if (!t.may_annex)
         t.time.keep_ns = 0;
     arena_reset(&quotas->arena);
     count_writes(&t);
     if (touches)
         follow_limits(&t);
-    return t.err == OK ? add_uses(&t, all) : t.err;
+    err = t.err == OK ? add_uses(&t, all) : t.err;
+    hash_free(&t.files.table);
+    return err;
 }
 
 bool quotas_added(struct quotas *quotas, const struct write_set *writes)

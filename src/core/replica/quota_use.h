@@ -32,6 +32,9 @@ struct quotas {
     struct quota_head head;    /* then */
     bool emptied;              /* a directory may have nothing left that counts for it */
     bool idle;                 /* nothing is left to be counted */
+    bool awaits_reclaim;       /* the last commit would fit if its accounts retained nothing */
+    uint32_t trimmed_to;       /* 1 + the number of versions to which charges are being trimmed */
+    uint64_t trim_from;        /* the next inode for that; 0: none is left */
     uint32_t agents;           /* that may answer changes before they are made */
     uint64_t near;             /* bits of those who are near a limit (quota_bit) */
     bool surprised;            /* somebody is near one who was not when it was told last */
@@ -57,6 +60,9 @@ void quotas_counted(struct quotas *quotas, struct store *store, struct quota_acc
  * near a limit, so what a program has written would be lost; let it exceed the limit. */
 bool quotas_forgive(struct quotas *quotas, uint64_t now_ns);
 
+/* Q9 of fs/quota_state.h: do all replicas know the annex, and retained bytes? */
+bool quotas_may_annex(const struct quotas *quotas);
+
 /* What a commit is for. */
 enum quota_intent {
     QUOTA_CHANGES,   /* anything else */
@@ -70,6 +76,9 @@ enum quota_intent {
  * fs/quota_state.h; also errors of the store. */
 enum err quotas_add(struct quotas *quotas, struct store *store, const struct write_set *writes,
                     enum quota_intent intent, struct write_set *all);
+/* A write for `writes` above, by which the charges of the file follow the volume's policy (QK2 of
+ * fs/quota_kept.h). `stored` is its record. */
+struct write quotas_trim_write(uint64_t ino, struct bytes stored);
 /* They were committed. True: there is something to be done in the background (quota_work.h). */
 bool quotas_added(struct quotas *quotas, const struct write_set *writes);
 

@@ -7,9 +7,10 @@
 #include "core/replica/quota_work.h"
 
 #include "core/base/mark.h"
-#include "core/fs/quota_state.h"
 #include "core/replica/execute_private.h"
+#include "core/replica/quota_files.h"
 #include "core/store/replicate.h"
+#include "core/store/versions.h"
 
 #define STEP_INODES  2048u
 #define STEP_RECORDS 512u
@@ -20,10 +21,18 @@ struct sum {
     struct quota_use use;
 };
 
+/* A file with numbered versions. A walk cannot look up its record. */
+struct numbered_file {
+    struct numbered_file *next;
+    uint64_t ino;
+    uint32_t uid, gid;
+};
+
 struct step {
     struct replica *replica;
     struct arena arena;
     struct sum *sums;
+    struct numbered_file *files;
     struct write *writes;
     uint32_t count, sum_count;
     bool more, limits;
@@ -48,7 +57,7 @@ static void put_head(struct step *step, const struct quota_head *head)
 
 /* --- counting --- */
 
-static void add(struct step *step, struct quota_account account, const struct inode *inode)
+static void add(struct step *step, struct quota_account account, struct quota_use use)
 {
     struct sum *sum = step->sums;
     while (sum && (sum->account.type != account.type || sum->account.id != account.id))
@@ -60,8 +69,15 @@ static void add(struct step *step, struct quota_account account, const struct in
         step->sums = sum;
         step->sum_count++;
     }
-    sum->use.pages += inode->pages;
-    sum->use.files++;
+    sum->use.pages += use.pages;
+    sum->use.files += use.files;
+    sum->use.retained += use.retained;
+}
+
+static void add_for_owners(struct step *step, uint32_t uid, uint32_t gid, struct quota_use use)
+{
+    add(step, (struct quota_account){QUOTA_USER, uid}, use);
+    add(step, (struct quota_account){QUOTA_GROUP, gid}, use);
 }
 
 static bool count_inode(void *ctx, const struct object_key *key,
@@ -74,11 +90,28 @@ static bool count_inode(void *ctx, const struct object_key *key,
     step->err = inode_decode(&step->arena, key->ino, version->value, &inode);
     if (step->err != OK)
         return false;
-    if (!inode.nlink)
-        return true;
-    add(step, (struct quota_account){QUOTA_USER, inode.uid}, &inode);
-    add(step, (struct quota_account){QUOTA_GROUP, inode.gid}, &inode);
+    if (inode.nlink)
+        add_for_owners(step, inode.uid, inode.gid, (struct quota_use){inode.pages, 1, 0});
+    else if (quotas_may_annex(&step->replica->quotas))
+        add_for_owners(step, inode.uid, inode.gid,
+                       (struct quota_use){.retained = quota_of_orphan(inode.pages)});
+    if (inode.closed.number) {
+        struct numbered_file *file = ARENA_NEW(&step->arena, struct numbered_file);
+        *file = (struct numbered_file){step->files, inode.ino, inode.uid, inode.gid};
+        step->files = file;
+    }
     return true;
+}
+
+static void count_kept(struct step *step)
+{
+    struct kept_versions kept;
+    for (const struct numbered_file *f = step->files; f && step->err == OK; f = f->next) {
+        step->err = quota_files_load(step->replica->store, f->ino, &kept);
+        if (step->err == OK)
+            add_for_owners(step, f->uid, f->gid,
+                           (struct quota_use){.retained = quota_kept_pages(&kept) * PAGE_BYTES});
+    }
 }
 
 static void put_sum(struct step *step, const struct sum *sum)
@@ -93,6 +126,7 @@ static void put_sum(struct step *step, const struct sum *sum)
         step->err = err;
     use.pages += sum->use.pages;
     use.files += sum->use.files;
+    use.retained += sum->use.retained;
     quotas_counted(&step->replica->quotas, step->replica->store, sum->account, &use);
     uint8_t *bytes = arena_alloc(&step->arena, QUOTA_BYTES);
     step->writes[step->count++] =
@@ -112,6 +146,7 @@ static bool count_some(struct step *step)
     enum err err = store_walk(store, &walk, count_inode, step);
     if (err != OK)
         step->err = err;
+    count_kept(step);
     bool all = !walk.more || walk.next.kind != OBJECT_INODE;
     head.counted = all ? UINT64_MAX : walk.next.ino - 1;
     if (MUTANT(quota_counts_twice) && !all)
@@ -218,9 +253,8 @@ static bool remove_annexes(struct step *step)
     uint64_t from = quota_head_key().sub + 1;
     do {
         step->more = false;
-        step->err =
-            store_scan(step->replica->store, OBJECT_SESSION, QUOTA_SESSION, from,
-                       quota_key(QUOTA_USER, 0, false).sub - 1, STAMP_MAX, find_annex, step);
+        step->err = store_scan(step->replica->store, OBJECT_SESSION, QUOTA_SESSION, from,
+                               quota_kept_key(0).sub - 1, STAMP_MAX, find_annex, step);
         from = step->count ? step->writes[step->count - 1].key.sub + 1 : from;
         keep_abandoned(step);
     } while (step->err == OK && step->more && !step->count);
@@ -228,6 +262,71 @@ static bool remove_annexes(struct step *step)
         return false;
     quotas_forget(&step->replica->quotas);
     return true;
+}
+
+/* --- a volume that keeps fewer numbered versions than before: QK2 of fs/quota_kept.h --- */
+
+static bool find_kept(void *ctx, const struct object_key *key, const struct object_version *version)
+{
+    struct step *step = ctx;
+    const struct bytes value = version->value;
+    step->last = *key;
+    step->writes[step->count++] = quotas_trim_write(
+        quota_kept_inode(key),
+        (struct bytes){arena_copy(&step->arena, value.data, value.len), value.len});
+    step->more = step->count == STEP_RECORDS;
+    return !step->more;
+}
+
+/* Keeps the writes of the files that have a charge for too old a version. */
+static void keep_outdated(struct step *step)
+{
+    struct store *store = step->replica->store;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < step->count && step->err == OK; i++) {
+        const uint64_t ino = quota_kept_inode(&step->writes[i].key);
+        struct object_version found;
+        struct kept_versions kept;
+        struct inode file = {};
+        step->err = store_get(store, key_inode(ino), STAMP_MAX, &found);
+        if (step->err == OK && found.present)
+            step->err = inode_decode(&step->arena, ino, found.value, &file);
+        if (step->err != OK || !quota_kept_decode(step->writes[i].value, &kept))
+            continue;
+        const uint32_t before = kept.count;
+        quota_kept_trim(&kept, file.closed.number, store_numbered_last(store));
+        if (kept.count < before)
+            step->writes[count++] = step->writes[i];
+    }
+    step->count = count;
+}
+
+/* The former policy is not recorded, so each replica looks once. */
+static bool has_to_trim(struct replica *replica)
+{
+    struct quotas *quotas = &replica->quotas;
+    const uint32_t trimmed_to = 1 + store_numbered_last(replica->store);
+    if (quotas->trimmed_to != trimmed_to)
+        quotas->trim_from = 1;
+    quotas->trimmed_to = trimmed_to;
+    return quotas->trim_from && quotas->annexed;
+}
+
+static enum quota_work trim_some(struct replica *replica)
+{
+    struct step step = {.replica = replica};
+    arena_init(&step.arena);
+    step.writes = ARENA_ARRAY(&step.arena, struct write, STEP_RECORDS);
+    step.err = store_scan(replica->store, OBJECT_SESSION, QUOTA_SESSION,
+                          quota_kept_key(replica->quotas.trim_from).sub,
+                          quota_kept_key(QUOTA_IDS - 1).sub, STAMP_MAX, find_kept, &step);
+    keep_outdated(&step);
+    if (step.count)
+        commit(&step);
+    if (step.err == OK)
+        replica->quotas.trim_from = step.more ? quota_kept_inode(&step.last) + 1 : 0;
+    arena_free(&step.arena);
+    return step.err == OK ? QUOTA_MORE : QUOTA_LATER;
 }
 
 /* --- which --- */
@@ -256,6 +355,8 @@ enum quota_work quota_work(struct replica *replica)
     bool done = false;
     if (quotas_know(quotas, replica->store) != OK)
         return QUOTA_LATER;
+    if (has_to_trim(replica))
+        return trim_some(replica);
     if (!quotas->kept || quotas->idle)
         return QUOTA_REST;
     bool counts = quotas->counts && (quotas->head.ending || quotas->head.counted != UINT64_MAX);
@@ -271,4 +372,9 @@ enum quota_work quota_work(struct replica *replica)
     arena_free(&step.arena);
     quotas->idle = !done && step.err == OK;
     return done ? QUOTA_MORE : step.err == OK ? QUOTA_REST : QUOTA_LATER;
+}
+
+bool quota_awaits_reclaim(const struct replica *replica)
+{
+    return replica->quotas.awaits_reclaim;
 }

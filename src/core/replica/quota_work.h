@@ -11,10 +11,12 @@
 enum quota_work {
     QUOTA_REST,     /* there is nothing to do */
     QUOTA_LATER,    /* it could not be done: another time */
-    QUOTA_MORE,     /* a step was committed, and there may be others */
+    QUOTA_MORE,     /* a step was made, and there may be others */
     QUOTA_INHERITS, /* the next one is the operation FS_INHERIT */
 };
 
 enum quota_work quota_work(struct replica *replica);
+/* After DQUOT: would that change fit if its accounts retained nothing (fs/quota.h)? */
+bool quota_awaits_reclaim(const struct replica *replica);
 
 #endif

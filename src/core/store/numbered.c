@@ -90,6 +90,11 @@ uint32_t store_numbered(struct store *store, uint64_t ino, struct stamp out[NUMB
     return count;
 }
 
+uint32_t store_numbered_last(const struct store *store)
+{
+    return store->policy.last;
+}
+
 bool store_may_number(const struct store *store, uint8_t kind)
 {
     return store->policy.last && (kind == OBJECT_INODE || kind == OBJECT_BLOCK);

@@ -13,6 +13,8 @@
 bool store_keeps(const struct store *store, uint8_t kind, struct stamp stamp, struct stamp next);
 /* May it have to stay for its number, however old it is? Only a sweep knows: numbered.c. */
 bool store_may_number(const struct store *store, uint8_t kind);
+/* So many numbered versions of each file stay: version_policy.last. */
+uint32_t store_numbered_last(const struct store *store);
 /* A version that another replaced at `next` is given up: earlier times cannot be read. */
 void store_lose(struct store *store, uint8_t kind, struct stamp next);
 /* Likewise, because nothing keeps it. What a state transfer has brought does not undo that. */

@@ -16,8 +16,10 @@
 #include "../mutants.h"
 #include "core/base/chance.h"
 #include "core/fs/check.h"
+#include "core/fs/closed.h"
 #include "core/fs/quota.h"
 #include "core/replica/group.h"
+#include "core/replica/quota_work.h"
 #include "fixture.h"
 
 #define S     UINT64_C(1000000000)
@@ -668,6 +670,203 @@ static void a_file_that_gets_a_name_is_no_history(void **)
     fixture_free(&f);
 }
 
+/* --- retained bytes --- */
+
+/* Creates, writes and unlinks a file, which stays open. */
+static enum err hoard(struct fixture *f, uint64_t dir, uint64_t size, bool has_name)
+{
+    struct asked a = {
+        .code = has_name ? FS_MKNOD : FS_TMPFILE, .ino = dir, .name = "x", .uid = ANNA};
+    enum err err = ask(f, &a);
+    if (err != OK)
+        return err;
+    if (size)
+        err = write_to(f, made.ino, size);
+    a.code = FS_UNLINK;
+    if (has_name)
+        assert_int_equal(ask(f, &a), OK);
+    return err;
+}
+
+static void unlinked_open_files_count_until_they_are_closed(void **)
+{
+    for (unsigned way = 0; way < 8; way++) {
+        const char *attribute = way & 1 ? OF_ANNA : QUOTA_ATTRIBUTE;
+        const uint64_t size = way & 2 ? 8 * KIB_4 : 0;
+        const uint64_t most = size ? 2 * 65536 : 3 * 65536;
+        uint64_t held[800], count = 0;
+        struct fixture f;
+        fixture_new(&f, nullptr);
+        const uint64_t dir = make(&f, FS_MKDIR, FS_ROOT_INO, "d", ANNA);
+        assert_int_equal(limit(&f, dir, attribute, "bytes=65536"), OK);
+        settle(&f);
+        for (enum err err = OK; err == OK;) {
+            assert_in_range(count, 0, most / (size + QUOTA_INODE_BYTES) + 1);
+            made.ino = 0;
+            err = hoard(&f, dir, size, way & 4);
+            assert_true(err == OK || err == ERR_DQUOT);
+            if (made.ino)
+                held[count++] = made.ino;
+        }
+        assert_int_equal(report(&f, dir, attribute).used_bytes, 0);
+        assert_in_range(report(&f, dir, attribute).used_history, 65536, most + QUOTA_INODE_BYTES);
+        check(&f);
+        while (count)
+            assert_int_equal(ask(&f, &(struct asked){.code = FS_RECLAIM, .ino = held[--count]}),
+                             OK);
+        assert_int_equal(report(&f, dir, attribute).left_bytes, 65536);
+        check(&f);
+        fixture_free(&f);
+    }
+}
+
+static void a_new_quota_counts_unlinked_open_files(void **)
+{
+    struct fixture f;
+    fixture_new(&f, nullptr);
+    assert_int_equal(hoard(&f, FS_ROOT_INO, 8 * KIB_4, true), OK);
+    assert_int_equal(limit(&f, FS_ROOT_INO, OF_ANNA, "bytes=65536"), OK);
+    settle(&f);
+    assert_int_equal(history_pages(&f), 8);
+    fixture_free(&f);
+}
+
+static void the_quota_of_a_removed_directory_is_not_listed(void **)
+{
+    struct fixture f;
+    struct request request = {};
+    fixture_new(&f, nullptr);
+    const uint64_t dir = make(&f, FS_MKDIR, FS_ROOT_INO, "d", ANNA);
+    assert_int_equal(limit(&f, dir, QUOTA_ATTRIBUTE, "bytes=65536"), OK);
+    assert_int_equal(hoard(&f, dir, KIB_4, true), OK);
+    assert_int_equal(ask(&f, &(struct asked){.code = FS_RMDIR, .ino = FS_ROOT_INO, .name = "d"}),
+                     OK);
+    settle(&f);
+    request_for(&request, FS_GETXATTR, FS_ROOT_INO);
+    request.op.name = text_bytes(QUOTA_ATTRIBUTE_ALL "0");
+    assert_int_equal(fixture_run(&f, &request, nullptr), OK);
+    assert_int_equal(request.result.value.len, 0);
+    request_free(&request);
+    fixture_free(&f);
+}
+
+static void keep_last(struct fixture *f, uint32_t last)
+{
+    store_set_policy(f->store, (struct version_policy){KEEP, last, closed_number});
+}
+
+static enum err try_to_close(struct fixture *f, uint64_t ino)
+{
+    struct request request = {};
+    request_for(&request, FS_SETATTR, ino);
+    request.op.set = FS_SET_CLOSED;
+    request.op.name = text_bytes("desk");
+    const enum err err = fixture_run(f, &request, nullptr);
+    request_free(&request);
+    return err;
+}
+
+static void close_file(struct fixture *f, uint64_t ino)
+{
+    assert_int_equal(try_to_close(f, ino), OK);
+}
+
+/* What stays charged when the retention is over. */
+static uint64_t lasting_pages(struct fixture *f)
+{
+    sim_advance(f->sim, 2 * KEEP);
+    check(f);
+    return history_pages(f);
+}
+
+static void last_versions_count_beyond_the_retention(void **)
+{
+    struct fixture f;
+    const uint64_t file = begin_with_versions(&f);
+    keep_last(&f, 3);
+    close_file(&f, file);
+    for (uint64_t i = 1; i <= 4; i++) {
+        assert_int_equal(write_to(&f, file, 3 * KIB_4), OK);
+        close_file(&f, file);
+        assert_int_equal(lasting_pages(&f), i == 1 ? 3 : 6);
+    }
+    for (int i = 0; i < 3; i++) { /* a version has each page once */
+        assert_int_equal(write_to(&f, file, 8 * KIB_4), OK);
+        assert_int_equal(lasting_pages(&f), 6 + 8);
+    }
+    assert_int_equal(ask(&f, &(struct asked){.code = FS_SETATTR, .ino = file, .size = 7}), OK);
+    assert_int_equal(lasting_pages(&f), 0);
+    assert_int_equal(ask(&f, &(struct asked){.code = FS_SETATTR, .ino = file, .size = ANNA}), OK);
+    assert_int_equal(lasting_pages(&f), 6 + 8);
+    assert_int_equal(limit(&f, FS_ROOT_INO, OF_ANNA, nullptr), OK);
+    settle(&f);
+    assert_int_equal(limit(&f, FS_ROOT_INO, OF_ANNA, "bytes=65536"), OK);
+    assert_int_equal(lasting_pages(&f), 6 + 8);
+    keep_last(&f, 2);
+    assert_int_equal(quota_work(f.replica), QUOTA_MORE);
+    assert_int_equal(lasting_pages(&f), 3 + 8);
+    drop(&f, FS_ROOT_INO, "file");
+    assert_int_equal(lasting_pages(&f), 0);
+    assert_int_equal(limit(&f, FS_ROOT_INO, OF_ANNA, nullptr), OK);
+    settle(&f);
+    assert_int_equal(records(&f, QUOTA_HEAD), 0);
+    fixture_free(&f);
+}
+
+/* Each round leaves an empty file whose last version but one has 8 pages. */
+static void emptied_files_do_not_hide_their_versions(void **)
+{
+    for (int replaces = 0; replaces < 2; replaces++) {
+        struct fixture f;
+        char name[16] = "file";
+        uint64_t file = begin_with_versions(&f), rounds = 0;
+        keep_last(&f, 3);
+        for (enum err err = OK; err == OK; err = write_to(&f, file, 8 * KIB_4)) {
+            close_file(&f, file);
+            const struct asked save = {.code = FS_RENAME,
+                                       .ino = FS_ROOT_INO,
+                                       .name = "new",
+                                       .ino2 = FS_ROOT_INO,
+                                       .name2 = name};
+            if (replaces) {
+                make(&f, FS_MKNOD, FS_ROOT_INO, "new", ANNA);
+                assert_int_equal(ask(&f, &save), OK);
+                assert_int_equal(ask(&f, &(struct asked){.code = FS_RECLAIM, .ino = file}), OK);
+            } else {
+                assert_int_equal(truncate_to(&f, file, 0), OK);
+            }
+            assert_int_equal(lasting_pages(&f), 8 * ++rounds);
+            snprintf(name, sizeof name, "f%u", (unsigned)rounds);
+            file = make(&f, FS_MKNOD, FS_ROOT_INO, name, ANNA);
+        }
+        assert_in_range(rounds, 3, 4);
+        fixture_free(&f);
+    }
+}
+
+/* A charge that outlives its cause would shrink a quota for ever. */
+static void no_change_leaves_a_charge_behind(void **)
+{
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        struct fixture f;
+        struct chance chance;
+        uint64_t inos[MOST] = {};
+        chance_seed(&chance, seed);
+        fixture_new(&f, nullptr);
+        for (uint32_t i = 0; i < 3000; i++) {
+            if (i % 500 == 0)
+                keep_last(&f, 1 + chance_below(&chance, 4));
+            change_something(&f, &chance, inos);
+            (void)try_to_close(&f, inos[MOST / 4 + chance_below(&chance, MOST - MOST / 4)]);
+            sim_advance(f.sim, chance_below(&chance, 5) * S);
+            if (i % 100 == 0)
+                check(&f);
+        }
+        settle(&f);
+        fixture_free(&f);
+    }
+}
+
 static bool upgraded;
 
 static bool all_have(const struct group *, enum wire_feature)
@@ -692,6 +891,8 @@ static void older_replicas_get_no_annex(void **)
     for (int i = 0; i < 5; i++)
         assert_int_equal(write_to(&f, file, 12 * KIB_4), OK);
     assert_int_equal(records(&f, QUOTA_HEAD), records(&f, QUOTA_USER) + 1);
+    assert_int_equal(hoard(&f, FS_ROOT_INO, 4 * KIB_4, true), OK);
+    assert_int_equal(history_pages(&f), 0);
     upgraded = true;
     assert_int_equal(write_to(&f, file, 12 * KIB_4), OK);
     upgraded = false; /* a replica that has not been heard yet */
@@ -715,6 +916,12 @@ int main(int argc, char **argv)
         cmocka_unit_test(history_counts_until_it_expires),
         cmocka_unit_test(every_kind_of_churn_ends),
         cmocka_unit_test(a_file_that_gets_a_name_is_no_history),
+        cmocka_unit_test(unlinked_open_files_count_until_they_are_closed),
+        cmocka_unit_test(a_new_quota_counts_unlinked_open_files),
+        cmocka_unit_test(the_quota_of_a_removed_directory_is_not_listed),
+        cmocka_unit_test(last_versions_count_beyond_the_retention),
+        cmocka_unit_test(emptied_files_do_not_hide_their_versions),
+        cmocka_unit_test(no_change_leaves_a_charge_behind),
         cmocka_unit_test(older_replicas_get_no_annex),
     };
     if (!mutant_options(argc, argv))

@@ -11,6 +11,7 @@
 #include "core/client/cache/leased_reads.h"
 #include "core/client/cache/policy.h"
 #include "core/client/direct/direct.h"
+#include "core/fs/quota_state.h"
 #include "core/wire/scopes.h"
 
 static struct remote *remote_of(struct executor *executor)
@@ -778,12 +779,15 @@ void slots_tick(struct remote *remote, uint64_t now)
     slots_send(remote);
 }
 
+/* A program waits for the writes that are left out, so it has their files open. */
 uint32_t slots_mark_asked(struct remote *remote)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < remote->slot_count; i++) {
-        remote->slots[i].held_asked = slot_is_busy(&remote->slots[i]);
-        count += remote->slots[i].held_asked;
+        struct slot *slot = &remote->slots[i];
+        slot->held_asked = slot_is_busy(slot) &&
+                           (slot->asked.sequence || !quota_may_delay(&slot->asked.request->op));
+        count += slot->held_asked;
     }
     return count;
 }

@@ -103,7 +103,7 @@ static void enqueue(struct call *call)
     } else if (call->reason == REASON_BACKLOG) {
         list = &c->held;
         metric = WAIT_BACKLOG;
-    } else if (call->reason == REASON_THROTTLE) {
+    } else if (call->reason == REASON_THROTTLE || call->reason == REASON_ORPHANS) {
         metric = WAIT_BACKLOG;
     } else if (call->reason == REASON_GUESTS || call->reason == REASON_PATH) {
         list = call->reason == REASON_GUESTS ? &c->guests.waiting : &c->paths.searching;
@@ -213,6 +213,8 @@ static enum call_reason obstacle(const struct call *call)
         return REASON_PREPARED;
     if (client_leases_block(call))
         return REASON_LEASES;
+    if (orphans_block(call))
+        return REASON_ORPHANS;
     if (call_is_throttled(call))
         return REASON_THROTTLE;
     return delegated_blocks(call) ? REASON_DELEGATION : REASON_NONE;

@@ -67,6 +67,7 @@ enum call_reason {
     REASON_SCHEME,      /* the replicas have to decide something first */
     REASON_BARRIER,     /* barrier.c */
     REASON_PROGRAMS,    /* other clients are asked whether they execute its file */
+    REASON_ORPHANS,     /* unlinked files fill its quota, and may be closed: orphans.c */
     REASON_THROTTLE,    /* a large write lets small changes pass: throttle.h */
 };
 
@@ -156,6 +157,11 @@ struct call {
     /* --- unused by the default contract's changes --- */
     struct call_barrier barrier;
     struct call_programs programs;
+    struct {
+        uint64_t until_ns;  /* 0: it has not waited for them */
+        struct stamp up_to; /* the last record when its quota refused it */
+        uint64_t reclaims;  /* until then */
+    } orphans;
     struct {
         struct stamp state;   /* all that is committed up to there was there when it was read */
         struct store_pin pin; /* of that state, if it is not the newest */

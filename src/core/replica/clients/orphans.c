@@ -10,14 +10,18 @@
  * many at once as a message takes; those that nobody knows are reclaimed. A session whose client is
  * absent holds what it may have open: holdings.c.
  *
- * Invariant
+ * Invariants
  *   ORP1  An answer counts only for the question that it answers, as it says nothing about other
  *         inodes. A late one can reach the next primary, so no two primaries number a question
  *         alike: the number is the time of day.
+ *   ORP2  An orphan counts for its quotas until it is reclaimed, also if it is closed. So a write
+ *         that only retained bytes keep from fitting waits for a round, and then tries again.
  */
 #include <stdlib.h>
 
+#include "core/fs/quota_state.h"
 #include "core/replica/clients/private.h"
+#include "core/replica/quota_work.h"
 
 #define RECLAIMS 64u /* begun at once, when no more than that are under way */
 
@@ -43,11 +47,13 @@ static bool note_first(void *ctx, const struct object_key *key,
 static void look(struct clients *c, uint64_t now)
 {
     struct orphans *o = &c->orphans;
-    if (now - o->since < c->timing.failover)
+    if (now - o->since < c->timing.failover && !stamp_less(o->done, o->awaited))
         return;
     o->since = now;
     o->seen = store_last_stamp(c->store);
     (void)store_scan(c->store, OBJECT_ORPHAN, 0, 0, UINT64_MAX, STAMP_MAX, note_first, o);
+    if (o->step == ORPHANS_REST)
+        o->done = o->seen;
 }
 
 static bool note(void *ctx, const struct object_key *key, const struct object_version *version)
@@ -90,8 +96,10 @@ static void ask(struct clients *c)
         o->inos = zalloc(WIRE_ENTRIES_MAX * sizeof *o->inos);
     if (!o->from ||
         store_scan(c->store, OBJECT_ORPHAN, 0, o->from, UINT64_MAX, STAMP_MAX, note, o) != OK ||
-        !o->count)
+        !o->count) {
+        o->done = o->seen;
         return;
+    }
     o->from = o->count == WIRE_ENTRIES_MAX ? o->inos[o->count - 1] + 1 : 0;
     o->since = now_ns(c);
     o->round = next_question(c);
@@ -157,6 +165,7 @@ static void reclaimed(struct call *call)
     struct orphans *o = &c->orphans;
     o->running -= o->running > 0;
     o->progressed = true;
+    o->reclaims += call->request.err == OK;
     if (o->step != ORPHANS_RECLAIM || o->running > RECLAIMS)
         return;
     o->timer.fire = go_on;
@@ -204,6 +213,41 @@ static void go_on(struct env_timer *timer)
     struct clients *c = OWNER(timer, struct clients, orphans.timer);
     if (c->orphans.step == ORPHANS_RECLAIM && may_reclaim(c) && !c->group->stopping)
         reclaim(c);
+}
+
+/* The round needs an answer of the call's client, which release 0.6 gives only after the call. And
+ * behind a change that it has answered, a client keeps its leases on the orphans. */
+static bool may_wait(const struct call *call)
+{
+    const struct session *session = session_find(call->clients, call->session);
+    return call->kind == CALL_LEADER && !call->sequence && quota_may_delay(&call->request.op) &&
+           (!session || wire_has(session->version, WIRE_FEATURE_QUOTA_TERMS));
+}
+
+/* ORP2. Others may take the space that a round has freed, so the call may need another. */
+bool orphans_delay(struct call *call)
+{
+    struct clients *c = call->clients;
+    struct orphans *o = &c->orphans;
+    if (call->request.err != ERR_DQUOT || !quota_awaits_reclaim(c->replica) || !may_wait(call))
+        return false;
+    if (!call->orphans.until_ns)
+        call->orphans.until_ns =
+            now_ns(c) + 3 * c->timing.failover + c->server->silence(&c->timing);
+    else if (now_ns(c) >= call->orphans.until_ns || call->orphans.reclaims == o->reclaims)
+        return false;
+    call->orphans.up_to = o->awaited = store_last_stamp(c->store);
+    call->orphans.reclaims = o->reclaims;
+    if (!stamp_less(o->done, o->awaited)) /* files may have been closed since that round */
+        o->done = STAMP_ZERO;
+    return true;
+}
+
+bool orphans_block(const struct call *call)
+{
+    const struct orphans *o = &call->clients->orphans;
+    return call->reason == REASON_ORPHANS && now_ns(call->clients) < call->orphans.until_ns &&
+           (stamp_less(o->done, call->orphans.up_to) || o->running);
 }
 
 void orphans_tick(struct clients *c)

@@ -607,6 +607,10 @@ void call_executed(struct call *call)
         call_block(call, call->reason ? call->reason : REASON_DELEGATION);
         return;
     }
+    if (orphans_delay(call)) {
+        call_block(call, REASON_ORPHANS);
+        return;
+    }
     if (direct_call_refused(call))
         return;
     if (err == ERR_FAILED)

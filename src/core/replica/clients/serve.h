@@ -89,6 +89,9 @@ struct orphans {
     enum orphan_step step;
     uint64_t since, round; /* of the step; the number of the last question */
     struct stamp seen;     /* the round is for the orphans up to this commit */
+    struct stamp done;     /* those up to this one are being reclaimed, or were held */
+    struct stamp awaited;  /* ORP2: a call waits until that is this one */
+    uint64_t reclaims;     /* that have ended */
     uint64_t from;         /* the first of them that was not asked for; 0: there is none */
     uint64_t *inos;        /* of the last question, ascending */
     uint32_t count, next;
@@ -164,6 +167,9 @@ void orphans_ask(struct clients *c, uint32_t to, uint64_t session, uint32_t aske
 void orphans_held(struct clients *c, uint32_t from, const struct message *message);
 /* In place of its answer: the round spares what the session may have open. */
 void orphans_spare(struct clients *c, const struct session *session);
+/* ORP2, after its execution. True: the call has to be parked. */
+bool orphans_delay(struct call *call);
+bool orphans_block(const struct call *call); /* does it still have to wait? */
 void orphans_reset(struct clients *c);
 
 /* counting.c */
