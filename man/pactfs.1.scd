@@ -292,7 +292,7 @@ See _docs/operate/access.md_.
 		no supplementary group
 
 *pactfs user refresh* [_USER_]
-	Take a user's groups from a node's name service. It replaces what pactfs user set has set. A user whom the node cannot look up keeps the present groups, and the command fails.
+	Take a user's groups from a node's name service. It replaces what pactfs user set has set. If the node cannot look up the user, or a group that the user would lose, the present groups stay and the command fails.
 
 	*--all*
 		all users that the cell knows

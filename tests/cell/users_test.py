@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """pactfs user: the groups that the nodes give to bound clients."""
+import grp
 import os
 import pathlib
 import pwd
@@ -10,6 +11,7 @@ from harness import site
 
 UNKNOWN, APOLLO, GEMINI = 4321, 4400, 4401  # the name service knows none of them
 KNOWN = pwd.getpwnam('daemon')
+FOREIGN = grp.getgrnam('tty').gr_gid  # KNOWN is no member
 
 
 class Users(site.Case):
@@ -63,6 +65,13 @@ class Users(site.Case):
         node.run('user', 'show', UNKNOWN, code=1)
         self.assertEqual(self.groups(node, name), (GEMINI, [APOLLO]))
 
+        # To the C library, a group of an unreachable source is like one that does not exist.
+        node.run('user', 'set', name, '--groups', f'{FOREIGN},{APOLLO}')
+        for whom in name, '--all':
+            self.assertRegex(node.run('user', 'refresh', whom, code=1).stderr, rf'left the group {APOLLO} (.|\n)*user set {KNOWN.pw_uid}')
+        self.assertEqual(self.groups(node, name), (GEMINI, [FOREIGN, APOLLO]))
+
+        node.run('user', 'set', name, '--groups', FOREIGN)
         node.run('user', 'set', UNKNOWN, '--groups', APOLLO)
         self.assertIn('1 of 2 users were not', node.run('user', 'refresh', '--all', code=1).stderr)
         self.assertEqual([self.groups(node, name), self.groups(node, UNKNOWN)], [system, (UNKNOWN, [APOLLO])])

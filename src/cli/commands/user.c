@@ -27,8 +27,8 @@ static const struct verb verbs[] = {
     {.name = "refresh",
      .words = "[USER]",
      .summary = "take a user's groups from a node's name service",
-     .text = "It replaces what pactfs user set has set. A user whom the node cannot look up keeps "
-             "the present groups, and the command fails.",
+     .text = "It replaces what pactfs user set has set. If the node cannot look up the user, or a "
+             "group that the user would lose, the present groups stay and the command fails.",
      .flags = FLAGS(FLAG("--all", NULL, "all users that the cell knows")),
      .examples = "pactfs user refresh ann\npactfs user refresh --all",
      .in_cell = user_refresh},

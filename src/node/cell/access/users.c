@@ -111,6 +111,7 @@ struct lookup {
     struct env_job job;
     struct ask *ask;
     void (*then)(const struct lookup *lookup);
+    struct gate_user old; /* without groups if there is no record */
     struct gate_user user;
     enum err err;
     struct store_error why;
@@ -119,7 +120,7 @@ struct lookup {
 static void look_up(struct env_job *job)
 {
     struct lookup *lookup = OWNER(job, struct lookup, job);
-    lookup->err = user_look_up(lookup->user.uid, &lookup->user, &lookup->why);
+    lookup->err = user_look_up_again(&lookup->old, &lookup->user, &lookup->why);
 }
 
 static void looked_up(struct env_job *job)
@@ -131,11 +132,12 @@ static void looked_up(struct env_job *job)
 
 static void begin_lookup(struct ask *ask, void (*then)(const struct lookup *lookup))
 {
+    const struct gate_user *old = user_of(ask->cell, asked_uid(ask));
     struct lookup *lookup = zalloc(sizeof *lookup);
     *lookup = (struct lookup){.job = {.run = look_up, .done = looked_up},
                               .ask = ask,
                               .then = then,
-                              .user.uid = asked_uid(ask)};
+                              .old = old ? *old : (struct gate_user){.uid = asked_uid(ask)}};
     ask->cell->env->ops->submit(ask->cell->env, &lookup->job);
 }
 
@@ -146,15 +148,15 @@ static void answer_lookup(const struct lookup *lookup)
         answer_with(lookup->ask, &lookup->user);
     else
         ask_fail(lookup->ask, lookup->err,
-                 "On the node '%s', %s. The user's groups stay as they are. Use another node, or "
-                 "set them with: pactfs user set %u --groups GROUPS",
+                 "On the node '%s', %s. The user's groups stay as they are. Try again later or on "
+                 "another node, or set them with: pactfs user set %u --groups GROUPS",
                  catalog_node_name(cell->catalog, cell->file.node), lookup->why.text,
                  lookup->user.uid);
 }
 
 void request_user_lookup(struct ask *ask)
 {
-    if (check_ids(ask))
+    if (check_ids(ask) && can_show(ask)) /* it compares with the record */
         begin_lookup(ask, answer_lookup);
 }
 

@@ -16,6 +16,11 @@
  * alone in a group of the user's number, as a user without a record is. LIMIT: *out has the first
  * GATE_GROUPS_MAX groups. */
 enum err user_look_up(uint32_t uid, struct gate_user *out, struct store_error *why);
+/* The same, to replace the record `old`. The C library does not report that a source of groups is
+ * unreachable; it just omits them. So IO also means that a supplementary group of `old` is
+ * missing, and that the name service does not confirm this. */
+enum err user_look_up_again(const struct gate_user *old, struct gate_user *out,
+                            struct store_error *why);
 /* Keeps the groups sorted and distinct. False: there is no room for it. */
 bool user_add_group(struct gate_user *user, uint32_t gid);
 /* Writes the record. LIMIT, with a sentence: the cell has too many. */
