@@ -18,6 +18,7 @@
 #include "core/base/assert.h"
 #include "core/chunk/blocks.h"
 #include "core/contract/grace.h"
+#include "core/fs/quota.h"
 #include "core/replica/clients/suspension.h"
 #include "core/replica/reconcile/trace.h"
 #include "core/store/snapshots.h"
@@ -61,12 +62,35 @@ static enum err commit(struct cluster *cluster)
     return err;
 }
 
+/* Beyond its ceiling, a quota on bytes rightly refuses even a change of times. These three can
+ * cover the root directory. */
+static enum err lift_quotas(struct cluster *cluster)
+{
+    static const char *const names[] = {QUOTA_ATTRIBUTE, QUOTA_ATTRIBUTE_USER "0",
+                                        QUOTA_ATTRIBUTE_GROUP "0"};
+    enum err err = OK;
+    for (size_t i = 0; i < sizeof names / sizeof *names && err == OK; i++) {
+        struct request request = {};
+        request_begin(&request);
+        request.op = (struct fs_op){.code = FS_SETXATTR,
+                                    .cred.checked = true,
+                                    .ino = FS_ROOT_INO,
+                                    .name = bytes_from(names[i]),
+                                    .value = bytes_from("bytes=0 files=1000000")};
+        err = cluster_do(cluster, &request);
+        request_abandon(&request);
+    }
+    return err;
+}
+
 /* A disk that was full is looked at again after a while only. */
 static bool last_change(struct cluster *cluster)
 {
     struct run *run = cluster_run(cluster);
     uint64_t end = sim_now(run->sim) + run->scenario->heal_ns;
     enum err err = commit(cluster);
+    if (err == ERR_DQUOT && cluster->limits && lift_quotas(cluster) == OK)
+        err = commit(cluster);
     while (err == ERR_NOSPC && sim_now(run->sim) < end) {
         sim_advance(run->sim, RETRY_NS);
         err = commit(cluster);
