@@ -11,16 +11,17 @@
 
 #define GAP_MOST      4u  /* a step may skip files, as cat *.c does */
 #define CHOICES_LEAST 64u /* in a smaller directory, a wrong guess costs little */
-#define THRESHOLD     12  /* bits */
-#define EVIDENCE_MOST (THRESHOLD + 2 * (int)READ_ORDER_AHEAD)
-#define FILE_BYTES    176u /* with its place, its ranks, and the slack of arrays that double */
+#define THRESHOLD     14  /* bits */
+#define EVIDENCE_MOST (THRESHOLD + 2 * ((int)READ_ORDER_AHEAD - 1))
+#define FILE_BYTES    184u /* with its place, its ranks, and the slack of arrays that double */
 
 enum ordering { AS_LISTED, BY_NAME, BY_INODE, ORDERINGS };
 
 struct file {
     uint64_t ino, size;
-    uint32_t name;   /* where it begins in the listing's names */
-    uint32_t opened; /* the count of opens at its last one; 0: it has had none */
+    uint32_t name;        /* where it begins in the listing's names */
+    uint32_t opened;      /* the count of opens at its last one; 0: it has had none */
+    uint32_t opened_here; /* likewise, of the opens in its listing */
     uint8_t evidence[ORDERINGS];
     uint8_t readers;
     bool reads_whole; /* RO2: of its reader */
@@ -31,7 +32,7 @@ struct read_listing {
     struct read_listing *older, *newer;
     uint64_t dir;
     struct file *files;
-    uint32_t count, room;
+    uint32_t count, room, opens;
     char *names; /* each ends with a zero */
     uint32_t names_used, names_room;
     struct ranking {
@@ -216,12 +217,17 @@ static int log2_of(uint64_t value)
     return 63 - __builtin_clzll(value);
 }
 
-/* A random reader opens one of `gap` files within `age` opens with a probability of gap * age /
- * choices. One bit is taken off, because several orders and gaps are tried. */
+/* A random reader makes a step over `gap` files, `age` opens later, with a probability of about
+ * gap * age / choices. All orders, gaps and ages are tried, so the unusual ones count for less. */
+static int bits_of(uint32_t choices, uint64_t gap, uint64_t age)
+{
+    return log2_of(choices > CHOICES_LEAST ? choices : CHOICES_LEAST) - 1 - log2_of(gap * gap) -
+           (age > 1 ? log2_of(age) + 2 : 0);
+}
+
 static struct step best_step(const struct read_order *order, struct place place, enum ordering by)
 {
-    const uint32_t choices =
-        place.listing->count > CHOICES_LEAST ? place.listing->count : CHOICES_LEAST;
+    const struct read_listing *listing = place.listing;
     const struct place *last = find_file(order, order->last_opened);
     struct step best = {NULL, 0};
     if (last && last->listing != place.listing &&
@@ -229,10 +235,11 @@ static struct step best_step(const struct read_order *order, struct place place,
         best = (struct step){file_at(last), file_at(last)->evidence[by]}; /* the next directory */
     for (uint64_t gap = 1; gap <= GAP_MOST && move(&place, by, false); gap++) {
         const struct file *before = file_at(&place);
-        const uint64_t age = order->opens - before->opened;
+        const uint64_t age = place.listing == listing ? listing->opens - before->opened_here
+                                                      : order->opens - before->opened;
         if (!before->opened || !age)
             continue;
-        const int evidence = before->evidence[by] + log2_of(choices) - log2_of(gap * age) - 1;
+        const int evidence = before->evidence[by] + bits_of(listing->count, gap, age);
         if (evidence > best.evidence)
             best = (struct step){before, evidence};
     }
@@ -249,6 +256,7 @@ void read_order_opened(struct read_order *order, uint64_t ino)
     if (!place->listing->rankings[AS_LISTED])
         rank(place->listing);
     order->opens++;
+    place->listing->opens++;
     for (enum ordering by = AS_LISTED; by < ORDERINGS; by++) {
         const struct step step = best_step(order, *place, by);
         file->evidence[by] =
@@ -261,6 +269,7 @@ void read_order_opened(struct read_order *order, uint64_t ino)
                                                                          : best.from->reads_whole);
     file->finished = false;
     file->opened = order->opens;
+    file->opened_here = place->listing->opens;
     order->last_opened = ino;
 }
 
@@ -296,7 +305,7 @@ void read_order_plan(struct read_order *order, uint64_t ino, uint64_t end, struc
     if (file->evidence[by] < THRESHOLD) /* RO1 */
         return;
     add_to_plan(plan, file, file->reads_whole);
-    for (int left = (file->evidence[by] - THRESHOLD + 1) / 2; left > 0 && move(&place, by, true);
+    for (int left = (file->evidence[by] - THRESHOLD) / 2 + 1; left > 0 && move(&place, by, true);
          left--) {
         if (place.listing != found->listing && file_at(&place)->opened)
             break; /* a walk has been in that subdirectory already */

@@ -123,6 +123,28 @@ static void a_random_reader_wastes_under_a_hundredth(void **state)
     assert_in_range(waste, 0, 100);
 }
 
+/* Chance favours a small directory that is read whole: each file soon has neighbours that were. */
+static void a_shuffled_small_directory_is_seldom_taken_for_an_order(void **state)
+{
+    uint64_t random = 1;
+    uint32_t mistaken = 0;
+    size = MEDIUM;
+    for (uint32_t round = 0; round < 200; round++) {
+        uint64_t left[40];
+        for (uint32_t i = 0; i < 40; i++)
+            add_entry(1, i * 17 % 40, left[i] = 100 + i * 23 % 40);
+        for (uint32_t count = 40; count > 0; count--) {
+            random = random * UINT64_C(6364136223846793005) + 1;
+            uint64_t *drawn = &left[(random >> 33) % count];
+            read_file(*drawn, MEDIUM);
+            *drawn = left[count - 1];
+        }
+        mistaken += hits > 0;
+        forget_all(state);
+    }
+    assert_in_range(mistaken, 0, 10);
+}
+
 static void a_reader_of_headers_gets_only_small_files(void **state)
 {
     (void)state;
@@ -170,6 +192,7 @@ int main(void)
         cmocka_unit_test(each_order_is_followed_after_a_few_files),
         cmocka_unit_test_teardown(readers_that_take_turns_are_all_followed, forget_all),
         cmocka_unit_test(a_random_reader_wastes_under_a_hundredth),
+        cmocka_unit_test(a_shuffled_small_directory_is_seldom_taken_for_an_order),
         cmocka_unit_test_teardown(a_reader_of_headers_gets_only_small_files, forget_all),
         cmocka_unit_test_teardown(the_next_directory_needs_no_new_evidence, forget_all),
         cmocka_unit_test_teardown(memory_is_bounded_and_the_newest_listing_stays, forget_all),
