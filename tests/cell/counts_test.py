@@ -22,6 +22,7 @@ from harness import site
 PINS = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'counts.tsv')
 PRESETS = ('local', 'strong', 'large', 'mirror', 'fast-read', 'config', 'offline', 'edge', 'calendar', 'vm', 'bft')
 FILES, PAGE, MIB = 100, 4096, 1 << 20
+PHOTOS, PHOTO = 40, 400_000
 OLD_S = 2.2  # the kernel caches a file only when it has not changed for two seconds
 # For each count, what may be added: always, for each second of the measurement, and for each second of the workload itself.
 SLACK = {'fuse': (6, 0, 100), 'waits': (4, 0, 10), 'messages': (60, 300, 0), 'link_bytes': (32768, 200000, 0), 'records': (12, 12, 0),
@@ -87,6 +88,11 @@ def aged_file(directory):
     write_pages(directory, 'file', range(0, 1024, 4))
 
 
+def photos(directory):
+    for number in range(PHOTOS):
+        put(directory, f'{number:03}.jpg', PHOTO)
+
+
 def nothing(_):
     pass
 
@@ -135,6 +141,36 @@ def write_large(directory):
     write_pages(directory, 'file', [])
 
 
+def dd(block):
+    def work(directory):
+        data = random.Random(block).randbytes(block)
+        with opened('file', os.O_WRONLY | os.O_CREAT | os.O_EXCL, directory) as fd:
+            for _ in range(4 * MIB // block):
+                os.write(fd, data)
+            os.fsync(fd)
+    return work
+
+
+def cat(directory, names, most=math.inf):
+    """In the blocks of cat(1). Unless a file was read ahead, each block or two is a round trip."""
+    for name in names:
+        with opened(name, os.O_RDONLY, directory) as fd:
+            while os.read(fd, min(most, 128 << 10)) and most == math.inf:
+                pass
+
+
+def cat_all(directory):
+    cat(directory, sorted(os.listdir(directory)))
+
+
+def cat_some(directory):
+    cat(directory, random.Random(1).sample(sorted(os.listdir(directory)), PHOTOS // 4))
+
+
+def read_headers(directory):
+    cat(directory, sorted(os.listdir(directory)), PAGE)
+
+
 def read_large(directory):
     read(directory, 'file')
 
@@ -160,6 +196,11 @@ WORKLOADS = (('unpack', nothing, nothing, unpack),
              ('reread-small', small_files, read_small, read_small),
              ('append', nothing, nothing, append),
              ('write-large', nothing, nothing, write_large),
+             ('dd-8k', nothing, nothing, dd(8 << 10)),
+             ('dd-64k', nothing, nothing, dd(64 << 10)),
+             ('cat-medium', photos, nothing, cat_all),
+             ('cat-at-random', photos, nothing, cat_some),
+             ('read-headers', photos, nothing, read_headers),
              ('read-large', large_file, nothing, read_large),
              ('read-aged', aged_file, nothing, read_large),
              ('overwrite-old', large_file, nothing, overwrite),
