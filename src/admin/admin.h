@@ -95,7 +95,7 @@ void print_wrapped(const char *indent, const char *sentence);    /* at 80 column
 const char *print_bytes(uint64_t bytes, char *buf, size_t size); /* "3.2 GiB"; returns buf */
 
 /* table.c: aligned columns. Cells in the order of reading, then table_print, which empties it. */
-#define TABLE_COLUMNS 10u
+#define TABLE_COLUMNS 11u
 struct table {
     unsigned columns;
     const char *indent;

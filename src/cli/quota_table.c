@@ -28,6 +28,7 @@ enum column {
     COLUMN_GRACE,
     COLUMN_HISTORY,
     COLUMN_CEILING,
+    COLUMN_METADATA,
     COLUMNS
 };
 static_assert(COLUMNS <= TABLE_COLUMNS);
@@ -97,6 +98,8 @@ static const char *cell_of(const struct quota_row *row, enum column column, char
         return size_cell(has_files && r->used_history != QUOTA_UNSET, r->used_history, out);
     case COLUMN_CEILING:
         return size_cell(allowance(r) != QUOTA_UNSET, r->limit_bytes + allowance(r), out);
+    case COLUMN_METADATA:
+        return size_cell(r->used_metadata != QUOTA_UNSET, r->used_metadata, out);
     default:
         return text_string(&row->who);
     }
@@ -114,8 +117,9 @@ void quota_table_add(struct quota_table *table, const struct quota_report *repor
 
 void quota_table_print(const struct quota_table *table)
 {
-    static const char *const all_heads[COLUMNS] = {
-        "WHO", "USES", "OF", "FILES", "OF", "SOFT", "SOFT FILES", "GRACE", "HISTORY", "CEILING"};
+    static const char *const all_heads[COLUMNS] = {"WHO",     "USES",    "OF",         "FILES",
+                                                   "OF",      "SOFT",    "SOFT FILES", "GRACE",
+                                                   "HISTORY", "CEILING", "METADATA"};
     const char *heads[COLUMNS];
     enum column shown[COLUMNS];
     struct table out = {};
@@ -158,6 +162,7 @@ json_t *quota_json(const struct quota_report *r, const char *name)
         {"grace_ms", is_soft(r) ? r->terms.grace_ms : QUOTA_UNSET, QUOTA_UNSET},
         {"grace_left_ms", r->grace_left_ms, QUOTA_UNSET},
         {"used_history_bytes", r->used_history, QUOTA_UNSET},
+        {"used_metadata_bytes", r->used_metadata, QUOTA_UNSET},
         {"limit_history_bytes", allowance(r), QUOTA_UNSET},
     };
     json_t *text = json_string(name); /* none for bytes that are not UTF-8 */

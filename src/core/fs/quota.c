@@ -154,6 +154,7 @@ size_t quota_print(const struct quota_report *r, char out[QUOTA_TEXT_MAX])
     INVARIANT(len > 0 && (size_t)len < QUOTA_TEXT_MAX);
     add_terms(out, &r->terms);
     add_pair(out, "used_history", r->used_history, QUOTA_UNSET);
+    add_pair(out, "used_metadata", r->used_metadata, QUOTA_UNSET);
     add_pair(out, "grace_left_ms", r->grace_left_ms, QUOTA_UNSET);
     add_pair(out, "inherited", r->inherited, 0);
     add_pair(out, "least_bytes", r->least_bytes, r->limit_bytes);
@@ -244,6 +245,7 @@ bool quota_read(struct bytes line, struct quota_report *out)
     out->counted = (uint32_t)counted;
     out->terms = read_terms(text);
     out->used_history = number_or(text, "used_history", QUOTA_UNSET);
+    out->used_metadata = number_or(text, "used_metadata", QUOTA_UNSET);
     out->grace_left_ms = number_or(text, "grace_left_ms", QUOTA_UNSET);
     out->inherited = number_or(text, "inherited", 0);
     out->least_bytes = number_or(text, "least_bytes", out->limit_bytes);

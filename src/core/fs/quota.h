@@ -170,10 +170,11 @@ struct quota_report {
     uint32_t counted;                  /* percent */
     struct quota_terms terms;
     uint64_t used_history;  /* QUOTA_UNSET: it is not counted */
+    uint64_t used_metadata; /* QUOTA_UNSET: it is far from any bound */
     uint64_t grace_left_ms; /* QUOTA_UNSET: no grace period runs */
     uint64_t inherited;     /* 1: the quota is the default */
 };
-#define QUOTA_TEXT_MAX 576u
+#define QUOTA_TEXT_MAX 640u
 
 /* "user", "group" or "directory". */
 const char *quota_type_name(enum quota_type type);

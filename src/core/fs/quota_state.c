@@ -47,12 +47,14 @@ bool quota_terms_decode(struct bytes value, struct quota_terms *out)
 struct bytes quota_standing_encode(const struct quota_standing *standing, uint8_t *out)
 {
     struct cursor c = cursor_over(out, QUOTA_ANNEX_BYTES);
-    if (!standing->bytes_over_ns && !standing->files_over_ns && !standing->count)
+    if (!standing->bytes_over_ns && !standing->files_over_ns && !standing->count &&
+        !standing->metadata)
         return encoded(&c, out);
     put_u8(&c, VERSION);
     put_u64(&c, standing->bytes_over_ns);
     put_u64(&c, standing->files_over_ns);
     put_u64(&c, standing->overdraft);
+    put_u64(&c, standing->metadata);
     for (uint32_t i = 0; i < standing->count; i++) {
         put_u64(&c, standing->charges[i].at_ns);
         put_u64(&c, standing->charges[i].bytes);
@@ -68,6 +70,7 @@ bool quota_standing_decode(struct bytes value, struct quota_standing *out)
     out->bytes_over_ns = get_u64(&c);
     out->files_over_ns = get_u64(&c);
     out->overdraft = get_u64(&c);
+    out->metadata = get_u64(&c);
     for (; !c.bad && cursor_left(&c) && out->count < QUOTA_CHARGES; out->count++) {
         out->charges[out->count].at_ns = get_u64(&c);
         out->charges[out->count].bytes = get_u64(&c);
@@ -218,6 +221,27 @@ struct quota_limit quota_enforced(const struct quota_state *state, uint64_t now_
     return limit;
 }
 
+/* --- metadata: Q10 --- */
+
+uint64_t quota_metadata_of(const struct inode *inode)
+{
+    const uint64_t names = inode_is_dir(inode) ? 0 : less(inode->nlink, 1);
+    const uint64_t in_inode = inode->target.len + inode->acl_access.len + inode->acl_default.len;
+    return names * QUOTA_NAME_BYTES + less(in_inode, QUOTA_NAME_BYTES / 2) + inode->xattr_bytes +
+           inode->xattr_names;
+}
+
+static uint64_t metadata_bytes(const struct quota_state *state)
+{
+    return state->use.files * QUOTA_NAME_BYTES + state->standing.metadata;
+}
+
+static bool has_too_much_metadata(const struct quota_state *state)
+{
+    const uint64_t bytes = metadata_bytes(state);
+    return state->limit.bytes && bytes > state->limit.bytes && bytes > QUOTA_METADATA_LEAST;
+}
+
 /* --- all together --- */
 
 static uint64_t smaller(uint64_t a, uint64_t b)
@@ -234,6 +258,8 @@ void quota_age(struct quota_state *state, const struct version_window *time)
         if (standing->charges[i].at_ns > time->from_ns)
             standing->charges[kept++] = standing->charges[i];
     standing->count = kept;
+    if (!state->use.files && !state->use.retained)
+        standing->metadata = 0;
     const uint64_t history = quota_history(state);
     standing->overdraft =
         smaller(standing->overdraft, smaller(history, less(used_bytes(state) + history, ceiling)));
@@ -257,6 +283,9 @@ struct quota_report quota_report_of(const struct quota_state *state,
         .least_bytes = limit.bytes,
         .least_files = limit.files,
         .terms = state->terms,
+        .used_metadata = state->limit.bytes && metadata_bytes(state) > QUOTA_METADATA_LEAST / 2
+                             ? metadata_bytes(state)
+                             : QUOTA_UNSET,
         .used_history = ceiling ? quota_history(state) : QUOTA_UNSET,
         .grace_left_ms = smaller(grace_left_ms(state, standing->bytes_over_ns, time->now_ns),
                                  grace_left_ms(state, standing->files_over_ns, time->now_ns)),
@@ -312,10 +341,12 @@ bool quota_apply(struct quota_state *state, const struct quota_change *change,
     struct quota_use *use = &state->use;
     *use = (struct quota_use){sum(use->pages, change->pages), sum(use->files, change->files),
                               sum(use->retained, change->retained)};
+    state->standing.metadata = sum(state->standing.metadata, change->metadata);
     follow_use(state, time->now_ns);
     const bool grows = change->pages > 0 || change->nameless;
     const bool beyond =
         (grows && limit.bytes && use->pages + change->nameless > limit.bytes / PAGE_BYTES) ||
-        (change->files > 0 && limit.files && use->files > limit.files);
+        (change->files > 0 && limit.files && use->files > limit.files) ||
+        (change->files * QUOTA_NAME_BYTES + change->metadata > 0 && has_too_much_metadata(state));
     return apply_history(state, change, time) && !beyond;
 }

@@ -9,6 +9,8 @@
  *              they are more. The same pages are often among both
  *   ceiling    the most that use and history may be together: the hard limit plus an allowance
  *   overdraft  history that was added beyond the ceiling, by changes that store no data
+ *   metadata   the bytes of an account's inodes, names and attributes, as estimated. They are no
+ *              part of its use, but have a bound of their own
  *   annex      an account's records of terms and of standing
  *
  * Invariants
@@ -22,19 +24,26 @@
  *   Q9  The annex has keys that release 0.6 never reads when it commits. A volume gets its first
  *       one only when all its replicas have WIRE_FEATURE_QUOTA_TERMS. Nor are retained bytes
  *       charged before.
+ *   Q10 Metadata grows only up to the hard limit on bytes, or QUOTA_METADATA_LEAST if that is more.
+ *       The standing has the part beyond one plain inode for each file. That is never more than
+ *       there is, and is void while the account has no use.
  */
 #ifndef PACTFS_FS_QUOTA_STATE_H
 #define PACTFS_FS_QUOTA_STATE_H
 
+#include "core/fs/inode.h"
 #include "core/fs/quota.h"
 
-#define QUOTA_CHARGES     10u
-#define QUOTA_ANNEX_BYTES (32u + QUOTA_CHARGES * 16u) /* of a record, at most */
+#define QUOTA_CHARGES        10u
+#define QUOTA_ANNEX_BYTES    (40u + QUOTA_CHARGES * 16u) /* of a record, at most */
+#define QUOTA_NAME_BYTES     512u /* Q10: of an inode with its name, and of each further name */
+#define QUOTA_METADATA_LEAST (UINT64_C(4) << 20)
 
 /* Times are nanoseconds since 1970. */
 struct quota_standing {
     uint64_t bytes_over_ns, files_over_ns; /* when the grace period began; 0: none runs */
     uint64_t overdraft;
+    uint64_t metadata; /* Q10 */
     uint32_t count;
     struct quota_charge {
         uint64_t at_ns, bytes; /* superseded then, or shortly before */
@@ -102,7 +111,10 @@ static inline bool quota_is_ending(const struct quota_state *state)
 
 /* --- judging --- */
 
-/* Drops the charges and grace periods that have ended. The functions below need that first. */
+/* Q10: the inode's part of the standing. */
+uint64_t quota_metadata_of(const struct inode *inode);
+
+/* Drops the charges and grace periods that have ended, and metadata that is void. The functions below need that first. */
 void quota_age(struct quota_state *state, const struct version_window *time);
 
 uint64_t quota_history(const struct quota_state *state);
@@ -129,6 +141,7 @@ struct quota_change {
                           larger than what is left */
     int64_t history;   /* bytes; negative when a file without a name gets one */
     int64_t retained;  /* bytes */
+    int64_t metadata;  /* bytes, as in the standing */
     bool stores;       /* it writes data that a program has given */
     bool creates;      /* a file without a name */
 };

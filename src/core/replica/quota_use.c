@@ -118,7 +118,8 @@ static bool is_near(const struct quotas *quotas, struct quota_state state,
 {
     const struct quota_change margin = {.pages =
                                             quotas->agents * (int64_t)(NEAR_BYTES / PAGE_BYTES),
-                                        .files = quotas->agents * (int64_t)NEAR_FILES};
+                                        .files = quotas->agents * (int64_t)NEAR_FILES,
+                                        .metadata = quotas->agents * (int64_t)NEAR_BYTES};
     /* The margin may begin a grace period, which may be short. */
     const bool fits = quota_apply(&state, &margin, time);
     const struct quota_limit soon = quota_enforced(&state, time->now_ns + SOON_NS);
@@ -314,6 +315,7 @@ static void add(struct tally *tally, const struct quota_change *d)
     tally->change.nameless += d->nameless;
     tally->change.history += d->history;
     tally->change.retained += d->retained;
+    tally->change.metadata += d->metadata;
     tally->change.stores |= d->stores;
     tally->change.creates |= d->creates;
 }
@@ -350,6 +352,7 @@ static void count_inode(struct tallies *t, const struct inode *inode, int64_t si
     struct quota_change d = {.pages = sign * (int64_t)inode->pages, .files = sign};
     if (!inode->nlink)
         d = (struct quota_change){.retained = sign * (int64_t)quota_of_orphan(inode->pages)};
+    d.metadata = sign * (int64_t)quota_metadata_of(inode);
     if (inode->mode)
         count_for_all(t, inode, &d);
 }
@@ -432,7 +435,8 @@ static void count_inode_write(struct tallies *t, const struct write *write)
     if (t->err == OK && (was.closed.number || is.closed.number))
         quota_files_note(&t->files, &was)->is = is;
     bool same = was.mode && is.mode && was.pages == is.pages && was.tree == is.tree &&
-                was.uid == is.uid && was.gid == is.gid && !was.nlink == !is.nlink;
+                was.uid == is.uid && was.gid == is.gid && !was.nlink == !is.nlink &&
+                quota_metadata_of(&was) == quota_metadata_of(&is);
     if (t->err != OK || same)
         return;
     count_inode(t, &was, MUTANT(quota_never_shrinks) ? 0 : -1);
@@ -498,11 +502,14 @@ static void move_directory(struct tallies *t, struct tally *tally)
     const int64_t pages = (int64_t)tally->state.use.pages + tally->change.pages;
     const int64_t files = (int64_t)tally->state.use.files + tally->change.files;
     const int64_t retained = (int64_t)tally->state.use.retained + tally->change.retained;
+    const int64_t metadata = (int64_t)tally->state.standing.metadata + tally->change.metadata;
     count_up(t, tally->above,
-             &(struct quota_change){.pages = -pages, .files = -files, .retained = -retained});
+             &(struct quota_change){
+                 .pages = -pages, .files = -files, .retained = -retained, .metadata = -metadata});
     tally->above = tally->state.limit.above;
     count_up(t, tally->above,
-             &(struct quota_change){.pages = pages, .files = files, .retained = retained});
+             &(struct quota_change){
+                 .pages = pages, .files = files, .retained = retained, .metadata = metadata});
 }
 
 /* An account whose limit is set gets a tally, because its grace period may begin or end. */
@@ -608,8 +615,10 @@ static enum err add_uses(struct tallies *t, struct write_set *all)
         struct quota_change *change = &tally->change;
         if (!t->may_annex && change->retained > 0) /* Q9 */
             change->retained = 0;
+        if (!t->may_annex)
+            change->metadata = 0;
         if (change->pages || change->files || change->nameless || change->history ||
-            change->retained || tally->is_set)
+            change->retained || change->metadata || tally->is_set)
             t->err = settle(t, tally, all);
     }
     for (uint32_t i = 0; i < t->files.table.count && t->err == OK; i++)

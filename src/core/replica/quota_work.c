@@ -19,6 +19,7 @@ struct sum {
     struct sum *next;
     struct quota_account account;
     struct quota_use use;
+    uint64_t metadata; /* Q10 of fs/quota_state.h */
 };
 
 /* A file with numbered versions. A walk cannot look up its record. */
@@ -57,7 +58,7 @@ static void put_head(struct step *step, const struct quota_head *head)
 
 /* --- counting --- */
 
-static void add(struct step *step, struct quota_account account, struct quota_use use)
+static struct sum *sum_of(struct step *step, struct quota_account account)
 {
     struct sum *sum = step->sums;
     while (sum && (sum->account.type != account.type || sum->account.id != account.id))
@@ -69,6 +70,12 @@ static void add(struct step *step, struct quota_account account, struct quota_us
         step->sums = sum;
         step->sum_count++;
     }
+    return sum;
+}
+
+static void add(struct step *step, struct quota_account account, struct quota_use use)
+{
+    struct sum *sum = sum_of(step, account);
     sum->use.pages += use.pages;
     sum->use.files += use.files;
     sum->use.retained += use.retained;
@@ -95,6 +102,12 @@ static bool count_inode(void *ctx, const struct object_key *key,
     else if (quotas_may_annex(&step->replica->quotas))
         add_for_owners(step, inode.uid, inode.gid,
                        (struct quota_use){.retained = quota_of_orphan(inode.pages)});
+    if (quotas_may_annex(&step->replica->quotas)) {
+        sum_of(step, (struct quota_account){QUOTA_USER, inode.uid})->metadata +=
+            quota_metadata_of(&inode);
+        sum_of(step, (struct quota_account){QUOTA_GROUP, inode.gid})->metadata +=
+            quota_metadata_of(&inode);
+    }
     if (inode.closed.number) {
         struct numbered_file *file = ARENA_NEW(&step->arena, struct numbered_file);
         *file = (struct numbered_file){step->files, inode.ino, inode.uid, inode.gid};
@@ -114,6 +127,27 @@ static void count_kept(struct step *step)
     }
 }
 
+/* What an earlier count has left is void while there is no use. */
+static void put_metadata(struct step *step, const struct sum *sum, bool has_use)
+{
+    const struct object_key key = quota_annex_key(sum->account, QUOTA_STANDING);
+    struct object_version version;
+    struct quota_standing standing = {};
+    enum err err = store_get(step->replica->store, key, STAMP_MAX, &version);
+    if (err == OK && version.present && !quota_standing_decode(version.value, &standing))
+        err = ERR_CORRUPT;
+    if (err != OK)
+        step->err = err;
+    const uint64_t metadata = (has_use ? standing.metadata : 0) + sum->metadata;
+    if (metadata == standing.metadata)
+        return;
+    standing.metadata = metadata;
+    const struct bytes value =
+        quota_standing_encode(&standing, arena_alloc(&step->arena, QUOTA_ANNEX_BYTES));
+    step->writes[step->count++] =
+        (struct write){.action = value.len ? WRITE_PUT : WRITE_DELETE, .key = key, .value = value};
+}
+
 static void put_sum(struct step *step, const struct sum *sum)
 {
     struct object_key key = quota_use_key(sum->account);
@@ -124,6 +158,7 @@ static void put_sum(struct step *step, const struct sum *sum)
         err = ERR_CORRUPT;
     if (err != OK)
         step->err = err;
+    put_metadata(step, sum, use.files || use.retained);
     use.pages += sum->use.pages;
     use.files += sum->use.files;
     use.retained += sum->use.retained;
@@ -151,7 +186,7 @@ static bool count_some(struct step *step)
     head.counted = all ? UINT64_MAX : walk.next.ino - 1;
     if (MUTANT(quota_counts_twice) && !all)
         head.counted--;
-    step->writes = arena_alloc(&step->arena, sizeof *step->writes * (step->sum_count + 1));
+    step->writes = arena_alloc(&step->arena, sizeof *step->writes * (2 * step->sum_count + 1));
     for (const struct sum *sum = step->sums; sum; sum = sum->next)
         put_sum(step, sum);
     put_head(step, &head);

@@ -17,7 +17,7 @@
 #include "core/base/chance.h"
 #include "core/fs/check.h"
 #include "core/fs/closed.h"
-#include "core/fs/quota.h"
+#include "core/fs/quota_state.h"
 #include "core/replica/group.h"
 #include "core/replica/quota_work.h"
 #include "fixture.h"
@@ -720,6 +720,53 @@ static void unlinked_open_files_count_until_they_are_closed(void **)
     }
 }
 
+enum hog { HOG_ATTRIBUTES, HOG_FILES, HOG_LINKS };
+
+static enum err hog(struct fixture *f, enum hog how, uint64_t dir, uint64_t file, uint32_t number)
+{
+    static char value[60001];
+    char name[32];
+    memset(value, 'x', sizeof value - 1);
+    snprintf(name, sizeof name, "user.%u", number);
+    struct asked asked = {.code = FS_MKNOD, .ino = dir, .name = name, .uid = ANNA};
+    if (how == HOG_LINKS)
+        asked =
+            (struct asked){.code = FS_LINK, .ino = file, .ino2 = dir, .name = name, .name2 = name};
+    const enum err err = ask(f, &asked);
+    return err == OK && how == HOG_ATTRIBUTES ? limit(f, made.ino, name, value) : err;
+}
+
+static void metadata_has_a_bound(void **)
+{
+    for (unsigned way = 0; way < 6; way++) {
+        const char *attribute = way & 1 ? OF_ANNA : QUOTA_ATTRIBUTE;
+        const enum hog how = (enum hog)(way / 2);
+        const uint64_t most =
+            QUOTA_METADATA_LEAST / (how == HOG_ATTRIBUTES ? 60000 : QUOTA_NAME_BYTES);
+        struct fixture f;
+        fixture_new(&f, nullptr);
+        const uint64_t dir = make(&f, FS_MKDIR, FS_ROOT_INO, "d", ANNA);
+        const uint64_t file = make(&f, FS_MKNOD, dir, "file", ANNA);
+        uint32_t count = 0;
+        while (count < 20) /* these are counted afterwards */
+            assert_int_equal(hog(&f, how, dir, file, count++), OK);
+        assert_int_equal(limit(&f, dir, attribute, "bytes=65536"), OK);
+        settle(&f);
+        while (count <= most && hog(&f, how, dir, file, count) == OK)
+            count++;
+        assert_in_range(count, most - 3, most);
+        assert_int_equal(hog(&f, how, dir, file, count + 1), ERR_DQUOT);
+        assert_in_range(report(&f, dir, attribute).used_metadata, QUOTA_METADATA_LEAST - 61000,
+                        QUOTA_METADATA_LEAST);
+        assert_int_equal(write_to(&f, file, KIB_4), OK);
+        drop(&f, dir, "user.1");
+        drop(&f, dir, "user.2");
+        assert_int_equal(hog(&f, how, dir, file, 1), OK);
+        check(&f);
+        fixture_free(&f);
+    }
+}
+
 static void a_new_quota_counts_unlinked_open_files(void **)
 {
     struct fixture f;
@@ -917,6 +964,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(every_kind_of_churn_ends),
         cmocka_unit_test(a_file_that_gets_a_name_is_no_history),
         cmocka_unit_test(unlinked_open_files_count_until_they_are_closed),
+        cmocka_unit_test(metadata_has_a_bound),
         cmocka_unit_test(a_new_quota_counts_unlinked_open_files),
         cmocka_unit_test(the_quota_of_a_removed_directory_is_not_listed),
         cmocka_unit_test(last_versions_count_beyond_the_retention),
