@@ -12,7 +12,7 @@ from activity import Activity, Wrong
 from deployment import Local
 
 DAMAGE_FOUND = 4
-REPLACED_CHUNKS = r'all replicas are the same chunks: [^;]*; \d+ were missing or damaged, and are replaced'
+REPLACED_CHUNKS = r'(all replicas are the same|the replicas were not compared) chunks: [^;]*; \d+ were missing or damaged, and are replaced'
 
 
 class Refused(Exception):
