@@ -359,6 +359,8 @@ See _docs/operate/contracts.md_.
 
 	Pinned replicas stay on their nodes even after one is lost. A selector after *--on* needs = or !.
 
+	It asks before it encloses other volumes with its path. Without a terminal it then needs *--yes*.
+
 	*--contract* _PRESET_|_FILE_
 		a preset (default: strong), or a file of KEY = VALUE lines
 	*--on* _NODES_|_SELECTOR_
@@ -367,6 +369,8 @@ See _docs/operate/contracts.md_.
 		the owner of its root directory (default: you)
 	*--path* _PATH_
 		its place in the tree of mount *--all*, as in home/ann
+	*--yes*
+		do not ask for confirmation
 
 *pactfs volume import* _HOME_ [_NAME_] [_KEY_=_VALUE_]...
 	Copy a local volume into the cell, with its snapshots. HOME is the local volume's home, which is only read. Stop it first with pactfs down, or mount it read-only. The new volume has the home's name unless you give one, and a contract as with pactfs volume create. It gets that name only when everything has arrived; after an interruption, repeat the command.
@@ -381,7 +385,7 @@ See _docs/operate/contracts.md_.
 *pactfs volume set* _VOLUME_ [_KEY_=_VALUE_]...
 	Change a volume's contract, its path, or the nodes of its replicas. pactfs contract list shows the presets and keys. With the preset bft, *--on* replaces one replica at a time, and needs the owner's key.
 
-	It asks before it deletes versions, snapshots or replicas. Without a terminal it then needs *--yes*.
+	It asks before it deletes versions, snapshots or replicas, or encloses other volumes with its path. Without a terminal it then needs *--yes*.
 
 	*--on* _NODES_|_SELECTOR_|*any*
 		move the replicas to these nodes; any lets the cell place them

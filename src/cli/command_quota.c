@@ -81,6 +81,19 @@ static int choose(const struct arguments *arguments, char name[QUOTA_NAME_MAX])
 
 /* --- set and remove --- */
 
+/* Below a volume's top, the path would seem to narrow the quota of a user or group. */
+static int choose_to_change(const struct arguments *arguments, const struct quota_place *place,
+                            char name[QUOTA_NAME_MAX])
+{
+    const int code = choose(arguments, name);
+    if (code != EXIT_DONE || place->whole || strcmp(name, QUOTA_ATTRIBUTE) == 0)
+        return code;
+    return complain("a quota of a user or group covers a whole volume, and %s is only a part of "
+                    "one. Name the volume or its top directory; or leave out --user and --group "
+                    "to limit this directory for everybody",
+                    arguments->words[0]);
+}
+
 /* `word` may be NULL. False after saying what is wrong. */
 static bool parse_size(const char *word, uint64_t *bytes)
 {
@@ -137,7 +150,7 @@ static int set(const struct arguments *arguments, const struct quota_place *plac
     char name[QUOTA_NAME_MAX], value[QUOTA_TEXT_MAX];
     struct quota_wish wish;
     struct store_error why;
-    int code = choose(arguments, name);
+    int code = choose_to_change(arguments, place, name);
     if (code != EXIT_DONE)
         return code;
     if (!parse_wish(arguments, &wish) || !check_wish(arguments, &wish))
@@ -160,7 +173,7 @@ static int set(const struct arguments *arguments, const struct quota_place *plac
 static int remove_limit(const struct arguments *arguments, const struct quota_place *place)
 {
     char name[QUOTA_NAME_MAX];
-    int code = choose(arguments, name);
+    int code = choose_to_change(arguments, place, name);
     if (code != EXIT_DONE)
         return code;
     if (quota_place_remove(place, name) != 0)

@@ -41,10 +41,11 @@
 struct volume_wish {
     const char *name, *contract;
     const char *const *words;
-    const char *const *nodes; /* ended by NULL; or NULL: the cell chooses */
-    const char *selector;     /* of nodes by labels, in place of `nodes`; or NULL */
-    const char *owner;        /* of its root directory; NULL: the caller */
-    const char *path;         /* in the tree; or NULL */
+    const char *const *nodes;          /* ended by NULL; or NULL: the cell chooses */
+    const char *selector;              /* of nodes by labels, in place of `nodes`; or NULL */
+    const char *owner;                 /* of its root directory; NULL: the caller */
+    const char *path;                  /* in the tree; or NULL */
+    const struct arguments *arguments; /* for a question; needed with a path */
     bool json;
 };
 
@@ -415,7 +416,7 @@ static int create(const struct cell_home *home, const struct volume_wish *wish)
         return refuse_name(wish->name);
     int code = wished_contract(wish, text);
     if (code == EXIT_DONE && wish->path)
-        code = volume_tree_check(home, "", wish->path);
+        code = volume_tree_check(wish->arguments, home, "", wish->path);
     if (code != EXIT_DONE)
         return code;
     json_t *answer = ask_create(home, wish, text);
@@ -458,6 +459,7 @@ static struct volume_wish wish_of(const struct arguments *arguments, const char 
                                 .selector = labels_is_selector(on) ? on : NULL,
                                 .owner = option_value(arguments, "--owner"),
                                 .path = option_value(arguments, "--path"),
+                                .arguments = arguments,
                                 .json = option_given(arguments, "--json")};
 }
 

@@ -334,7 +334,7 @@ int volume_set(const struct arguments *arguments, const struct cell_home *home)
                         "this machine to change it");
     int code = compose(&change);
     if (code == EXIT_DONE && path)
-        code = volume_tree_check(home, answer_text(volume, "uuid"), path);
+        code = volume_tree_check(arguments, home, answer_text(volume, "uuid"), path);
     if (code != EXIT_DONE)
         return code;
     return contract_traits(&change.before)->byzantine && option_given(arguments, "--on")

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "admin/confirm.h"
 #include "admin/tree.h"
 #include "core/fs/dir.h"
 #include "core/fs/mount_point.h"
@@ -255,11 +256,35 @@ static int end_work(struct work *work, int code)
     return code == EXIT_DONE ? stored : code;
 }
 
-int volume_tree_check(const struct cell_home *home, const char *uuid, const char *path)
+/* The volumes that come to lie directly inside the one at this path. */
+static size_t count_enclosed(const struct work *work, const char *path)
+{
+    const struct tree_rows *rows = &work->after;
+    size_t count = 0;
+    for (const struct tree_row *row = rows->at; row < rows->at + rows->count; row++) {
+        const struct tree_row *outer = tree_outer(rows, row->path);
+        const struct tree_row *former = tree_outer(&work->before, row->path);
+        count +=
+            outer && strcmp(outer->path, path) == 0 && !(former && strcmp(former->path, path) == 0);
+    }
+    return count;
+}
+
+int volume_tree_check(const struct arguments *arguments, const struct cell_home *home,
+                      const char *uuid, const char *path)
 {
     struct work work = {.home = home};
-    const int code = begin_work(&work, uuid, NULL, path);
-    return end_work(&work, code == EXIT_DONE ? treat_all(&work, STEP_CHECK, "") : code);
+    int code = begin_work(&work, uuid, NULL, path);
+    if (code == EXIT_DONE)
+        code = treat_all(&work, STEP_CHECK, "");
+    const size_t enclosed = code == EXIT_DONE ? count_enclosed(&work, path) : 0;
+    if (enclosed &&
+        !confirmed(arguments,
+                   "the path %s would enclose other volumes (%zu). Each machine then mounts them "
+                   "again, and programs that work in them lose their working directory",
+                   path, enclosed))
+        code = EXIT_FAILED;
+    return end_work(&work, code);
 }
 
 int volume_tree_follow(const struct cell_home *home, const char *uuid, const json_t *answer)

@@ -111,8 +111,10 @@ class Tree(site.Case):
 
     def test_volumes_inside_one_another(self):
         self.create('deep', 'top/a/mid/deep')
+        self.assertIn('would enclose other volumes', self.refused('create', 'top', 'replicas=1', '--path', 'top'))
+        self.create('top', 'top', '--owner', ANN, '--yes')
         self.create('top', 'top', '--owner', ANN)
-        self.create('mid', 'top/a/mid')
+        self.create('mid', 'top/a/mid', '--yes')
         self.create('side', 'top/side', '--owner', ANN)
         self.mount_tree()
         top = self.lab / 'top'

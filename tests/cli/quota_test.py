@@ -132,6 +132,8 @@ class Quota(volume.Case):
         self.bad('quota', 'set', self.mount, code=2, says=['name a limit', '10G'])
         self.bad('quota', 'set', self.mount, 'much', code=2, says=["'much' is not a size", '10G'])
         self.bad('quota', 'set', self.mount, '1G', 'x', code=2, says=['one argument too many'])
+        os.mkdir(f'{self.mount}/part')
+        self.bad('quota', 'set', f'{self.mount}/part', '1G', '--user', '1', says=['covers a whole volume'])
         self.bad('quota', 'set', self.mount, '1G', '--user', 'nobody-here', says=['no user'])
         self.bad('quota', 'set', self.mount, '1G', '--user', '1', '--group', '1', code=2, says=['two quotas'])
         self.bad('quota', 'set', self.top, '1G', says=['in no mounted volume'])

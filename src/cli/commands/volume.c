@@ -45,11 +45,12 @@ static const struct verb verbs[] = {
                FLAG("--on", "NODES|SELECTOR",
                     "pin the replicas to these nodes, as in alpha,beta or rack=b"),
                FLAG("--owner", "USER[:GROUP]", "the owner of its root directory (default: you)"),
-               PATH_IN_TREE),
+               PATH_IN_TREE, YES),
      .examples = "pactfs volume create work\n"
                  "pactfs volume create scratch replicas=2 failover=1s\n"
                  "pactfs volume create home.ann --path home/ann --owner ann\n"
                  "pactfs volume create archive --contract ./archive.contract --on alpha,beta",
+     .asks = "encloses other volumes with its path",
      .in_cell = volume_create,
      .most_words = 1 + CONTRACT_WORDS_MAX},
     {.name = "import",
@@ -77,7 +78,7 @@ static const struct verb verbs[] = {
      .examples = "pactfs volume set work replicas=5\n"
                  "pactfs volume set apollo --path proj/apollo\n"
                  "pactfs volume set work --on alpha,beta,delta",
-     .asks = "deletes versions, snapshots or replicas",
+     .asks = "deletes versions, snapshots or replicas, or encloses other volumes with its path",
      .on_volume = volume_set,
      .most_words = 1 + CONTRACT_WORDS_MAX},
     {.name = "label",

@@ -240,7 +240,7 @@ static const char *cause_text(enum err cause)
     case OK:
         return "not sent yet";
     case ERR_ABORTED:
-        return "changed by another machine";
+        return "changed by another machine, or follows such a change";
     case ERR_LOCK_LOST:
         return "a lock was lost";
     case ERR_FORKED:
