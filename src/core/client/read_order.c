@@ -129,8 +129,12 @@ void read_order_listed(struct read_order *order, uint64_t dir, const struct fs_e
         return;
     struct read_listing *listing = growing_listing(order, dir);
     const size_t needed = FILE_BYTES + 2 * (entry->name.len + 1);
-    while (order->memory + needed > READ_ORDER_MEMORY && order->oldest != order->newest)
-        forget(order, order->oldest != listing ? order->oldest : listing->newer);
+    for (struct read_listing *old = order->oldest, *next = NULL;
+         old && order->memory + needed > READ_ORDER_MEMORY; old = next) {
+        next = old->newer;
+        if (old != listing)
+            forget(order, old);
+    }
     if (order->memory + needed > READ_ORDER_MEMORY)
         return;
     *(struct place *)hash_add(&order->places, shape, &entry->attr.ino, NULL) =

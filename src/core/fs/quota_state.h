@@ -114,7 +114,8 @@ static inline bool quota_is_ending(const struct quota_state *state)
 /* Q10: the inode's part of the standing. */
 uint64_t quota_metadata_of(const struct inode *inode);
 
-/* Drops the charges and grace periods that have ended, and metadata that is void. The functions below need that first. */
+/* Drops the charges and grace periods that have ended, and metadata that is void. The functions
+ * below need that first. */
 void quota_age(struct quota_state *state, const struct version_window *time);
 
 uint64_t quota_history(const struct quota_state *state);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * direct.h: large writes into a preallocated file bypass the page cache (O_DIRECT), and so do large
- * reads of data that it lacks. Allocating, clearing and writing back its pages would be a third of a
- * replica's work on a large file.
+ * reads of data that it lacks. Allocating, clearing and writing back its pages would be a third of
+ * a replica's work on a large file.
  */
 #ifndef PACTFS_IO_UV_DIRECT_H
 #define PACTFS_IO_UV_DIRECT_H
@@ -35,7 +35,7 @@ void direct_io_note_read(struct direct_io *file, size_t len);
 
 /* Would these bytes be read directly, as part of a large read? This starts no I/O. */
 bool direct_io_would_read(struct direct_io *file, int fd, uint64_t offset, size_t len);
-/* The same for a read of DIRECT_READ_LEAST to DIRECT_READ_MOST bytes, which the caller then makes. */
+/* The same for a read of DIRECT_READ_LEAST to DIRECT_READ_MOST bytes, which the caller makes. */
 bool direct_io_claim_read(struct direct_io *file, int fd, uint64_t offset, size_t len);
 /* On a worker. Fills reads that lie in order within one claimed range, and are linked by job.next.
  * Those that it could not fill keep a `got` of 0, and have to go through the page cache. */

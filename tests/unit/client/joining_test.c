@@ -8,7 +8,7 @@
 #define PART  8192u
 #define PARTS 24u
 
-static uint8_t data[3 * FS_IO_MAX];
+static uint8_t data[(size_t)3 * FS_IO_MAX];
 static void (*write_region)(struct unsent_region *region, size_t at, const void *bytes, size_t len);
 static uint64_t journaled;
 

@@ -91,7 +91,8 @@ static void arrived(struct env_read *read)
     read->done = NULL;
 }
 
-/* As the store of a cell's volume reads so many blocks, on its strand. Returns how many of their pages are cached afterwards. */
+/* As the store of a cell's volume reads so many blocks, on its strand. Returns how many of their
+ * pages are cached afterwards. */
 static size_t read_blocks(size_t offset, size_t count)
 {
     struct env_read reads[8];

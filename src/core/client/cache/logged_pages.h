@@ -7,8 +7,8 @@
  * It therefore answers such a change only if the page is in the log (write_back.c, D10).
  *
  * Invariants
- *   LP1  A page counts as logged for 10 s after this client wrote part of it, or wrote it in a request
- *        too small for direct I/O. The primary migrates a file after a minute without writes.
+ *   LP1  A page counts as logged for 10 s after this client wrote part of it, or wrote it in a
+ *        request too small for direct I/O. The primary migrates a file after an idle minute.
  *   LP2  It no longer counts when the cache has dropped its inode: others may have written since.
  *   LP3  This is only a hint. A backlog makes the primary migrate sooner; the change then waits for
  *        servers that have just stored the page, and its session is not ended for that (J8).

@@ -35,8 +35,8 @@
  *   M9  A member's answer to a flush counts only for the incarnation of the candidate that asked.
  *       Before a fence, the view may have gone on with a clone in the candidate's place.
  *
- * With `on-ack` (DURABLE_ANSWERED) the incarnation is 0, and a replica forgets only by M7 and M8, or
- * when a view appoints it that may be meant for its clone (view_change.c, judge_appointment).
+ * With `on-ack` (DURABLE_ANSWERED) the incarnation is 0, and a replica forgets only by M7 and M8,
+ * or when a view appoints it that may be meant for its clone (view_change.c, judge_appointment).
  *
  * Sources: Liskov, Ghemawat, Gruber, Johnson, Shrira and Williams, "Replication in the Harp File
  * System" (1991), sections 3 and 4: records in the memory of several machines; Liskov and Cowling,

@@ -31,11 +31,11 @@
  * when it is admitted (SP4). No member truncates its log: a replica is overwritten only while it
  * joins (asked.c, may_copy_from), and the primary lets only one join that no longer counts (join.c;
  * OV8). So every member of every later view holds the record (SP1), among them the next primary
- * (SP5). The old primary answers nothing more, neither reads nor writes, because its lease has ended
- * or it has given it up (SP6).
+ * (SP5). The old primary answers nothing more, neither reads nor writes, because its lease has
+ * ended or it has given it up (SP6).
  *
  * The exceptions are recorded in the view as a *lapse*. One is a rescue by an administrator. The
- * other comes with `durable = on-fsync`: a member that has restarted, and reaches none that has not,
+ * other is of `durable = on-fsync`: a member that has restarted, and reaches none that has not,
  * goes on without what was not synced (durability.c, M4). A disk image or a clone breaks the
  * assumption that a member keeps what it has acknowledged. fence.h turns such a replica into one
  * that has forgotten, and replica/succession.h judges what is left. A replica that cannot tell
