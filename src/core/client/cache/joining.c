@@ -54,12 +54,22 @@ struct owed *joining_target(struct remote *remote, const struct request *request
     return joins ? owed : NULL;
 }
 
+static size_t larger(size_t a, size_t b)
+{
+    return a > b ? a : b;
+}
+
+static bool follows_last(const struct joining *joining, const struct fs_op *op)
+{
+    return op->ino == joining->ino && (op->flags == FS_WRITE_APPEND || op->offset == joining->end);
+}
+
 size_t joining_expected(const struct remote *remote, const struct fs_op *op)
 {
     const struct joining *joining = &remote->write_back.joining;
-    const bool in_run = joining_may_grow(remote, op) && op->ino == joining->ino &&
-                        (op->flags == FS_WRITE_APPEND || op->offset == joining->end);
-    return in_run && joining->length > op->value.len ? joining->length : op->value.len;
+    if (!joining_may_grow(remote, op) || !follows_last(joining, op))
+        return op->value.len;
+    return larger(op->value.len, larger(joining->length, joining->length_before));
 }
 
 /* JN5 */
@@ -69,7 +79,7 @@ static void make_room(struct owed *owed, size_t value_len, size_t expected)
     const size_t before = owed->data.len - op->value.len;
     if (before + value_len <= owed->owner_room)
         return;
-    const size_t wanted = 2 * value_len > expected ? 2 * value_len : expected;
+    const size_t wanted = larger(2 * value_len, expected);
     uint8_t *at = NULL;
     owed->owner_room = before + (wanted < FS_IO_MAX ? wanted : FS_IO_MAX);
     op->owner = shared_new(owed->owner_room, &at);
@@ -118,10 +128,12 @@ void joining_answered(struct remote *remote, const struct request *request,
     const struct fs_op *op = &request->op;
     if (!is_joinable(remote, op))
         return;
-    const size_t length = op->value.len, expected = joining_expected(remote, op);
+    const size_t length = op->value.len;
+    if (sent->value.len == length) /* it has joined none */
+        joining->length_before = follows_last(joining, op) ? joining->length : 0;
     joining->ino = op->ino;
     joining->end = op->flags ? request->result.attr.size : op->offset + length;
-    joining->length = expected > sent->value.len ? expected : sent->value.len;
+    joining->length = sent->value.len;
     const bool is_full = joining->end % FS_IO_MAX < length || sent->value.len + length > FS_IO_MAX;
     if (is_full && sent->value.len > FS_BATCH_VALUE) /* JN4 */
         batching_send(remote);

@@ -29,7 +29,8 @@ struct request;
 struct joining {
     struct XXH3_state_s *sum; /* of the data of the write that was joined last */
     uint64_t ino, end;        /* where the last answered write ended */
-    size_t length;            /* of the longest write in the run of adjacent ones that ends there */
+    size_t length;            /* of that write as it is sent */
+    size_t length_before;     /* of the one that it follows in the file; or 0 */
     uint64_t grown_ns;        /* when a large write last got a part */
 };
 
