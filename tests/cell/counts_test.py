@@ -196,11 +196,6 @@ WORKLOADS = (('unpack', nothing, nothing, unpack),
              ('reread-small', small_files, read_small, read_small),
              ('append', nothing, nothing, append),
              ('write-large', nothing, nothing, write_large),
-             ('dd-8k', nothing, nothing, dd(8 << 10)),
-             ('dd-64k', nothing, nothing, dd(64 << 10)),
-             ('cat-medium', photos, nothing, cat_all),
-             ('cat-at-random', photos, nothing, cat_some),
-             ('read-headers', photos, nothing, read_headers),
              ('read-large', large_file, nothing, read_large),
              ('read-aged', aged_file, nothing, read_large),
              ('overwrite-old', large_file, nothing, overwrite),
@@ -208,6 +203,13 @@ WORKLOADS = (('unpack', nothing, nothing, unpack),
              ('fill-preallocated', large_file, nothing, fill_preallocated),
              ('save', nothing, nothing, save),
              ('remove', small_files, nothing, remove))
+# Only where writes are joined and data is stored once. Elsewhere so much data starts the cleaner, whose writes would count for any workload.
+STREAMING = ('strong', 'large', 'offline')
+STREAMS = (('dd-8k', nothing, nothing, dd(8 << 10)),
+           ('dd-64k', nothing, nothing, dd(64 << 10)),
+           ('cat-medium', photos, nothing, cat_all),
+           ('cat-at-random', photos, nothing, cat_some),
+           ('read-headers', photos, nothing, read_headers))
 # From this workload on, files are removed. A primary reclaims each with a record, after two seconds at the earliest.
 REMOVING, REMOVED, RECLAIMED_AFTER_S = 'save', FILES + FILES // 2, 2
 
@@ -244,6 +246,7 @@ class Counts(site.Case):
             self.nodes = self.cell(4 if preset == 'bft' else 3)
             self.nodes[0].create('v', '--contract', preset)
         self.client, self.is_local, self.still_s = self.nodes[0], preset == 'local', STILL_S.get(preset, 0)
+        self.workloads = (*WORKLOADS[:-2], *(STREAMS if preset in STREAMING else ()), *WORKLOADS[-2:])  # the last two remove files
 
     @contextlib.contextmanager
     def new_mount(self):
@@ -294,7 +297,7 @@ class Counts(site.Case):
         """For each: what measure() returns, and how many files the primary may have reclaimed meanwhile."""
         found, removing = {}, math.inf
         with self.new_mount() as where:
-            for name, prepare, _, _ in WORKLOADS:
+            for name, prepare, _, _ in self.workloads:
                 os.makedirs(f'{where}/{name}')
                 with opened(f'{where}/{name}', os.O_RDONLY, None) as directory:
                     prepare(directory)
@@ -302,7 +305,7 @@ class Counts(site.Case):
         self.wait_for('the files to be old', lambda: time.monotonic() - prepared > OLD_S)
         with self.new_mount() as where:
             self.settled_counts()
-            for name, _, warm_up, work in WORKLOADS:
+            for name, _, warm_up, work in self.workloads:
                 with opened(f'{where}/{name}', os.O_RDONLY, None) as directory:
                     warm_up(directory)
                     if name == REMOVING:
