@@ -8,7 +8,7 @@
 #define PART  8192u
 #define PARTS 24u
 
-static uint8_t data[(size_t)3 * FS_IO_MAX];
+static uint8_t data[3u << 20];
 static void (*write_region)(struct unsent_region *region, size_t at, const void *bytes, size_t len);
 static uint64_t journaled;
 
@@ -24,7 +24,7 @@ static int writing_back(void **state)
     for (size_t i = 0; i < sizeof data; i++)
         data[i] = (uint8_t)(i + i / 4093);
     begin(without_grace, (struct remote_options){.behind = true});
-    w.region.size = 2 * UNSENT_LEAST;
+    w.region.size = (size_t)2 * UNSENT_LEAST;
     write_region = w.region.write;
     w.region.write = count_write;
     return 0;
