@@ -207,8 +207,14 @@ static void renew(struct clients *c, uint32_t from, const struct message *m)
             client_leases_answer(c, session, m->scopes, &answer.terms.lease);
         removed_names_renewed(c, session, &m->renew.behind);
         write_back_heard(c, session, m);
-        answer.terms.pause_ns = resting_renewed(c, session, m->renew.pause_ns);
-        bound_tell(c, session, &answer);
+        session = session_find(c, m->session); /* that may have ended it */
+        if (session) {
+            answer.terms.pause_ns = resting_renewed(c, session, m->renew.pause_ns);
+            bound_tell(c, session, &answer);
+        } else {
+            answer = session_answer(c, m, m->session);
+            answer.err = ERR_SESSION;
+        }
     }
     send_message(c->group, from, &answer);
 }
