@@ -66,11 +66,10 @@ struct cluster_node {
     struct hoard_net hoard_net;
     struct cluster_rot rot;
     struct rate_limit repair_rate;
-    bool rotten;          /* a bit has flipped, and no scrub has found all clean since */
-    bool witness;         /* it votes, and has no data */
-    bool torn;            /* as its last life ended, or is: it copies the volume */
-    struct view proposed; /* by its last life, when that ended */
-    uint64_t restarted;   /* when its latest process began; 0: it is the first */
+    bool rotten;        /* a bit has flipped, and no scrub has found all clean since */
+    bool witness;       /* it votes, and has no data */
+    bool torn;          /* as its last life ended, or is: it copies the volume */
+    uint64_t restarted; /* when its latest process began; 0: it is the first */
 };
 
 /* A client machine. While its process is dead, the stack is closed. */
@@ -215,8 +214,8 @@ enum err node_open_store(struct cluster_node *node, struct store_error *error);
 
 /* As the registry has it; false: there is none. */
 bool cluster_view(const struct cluster *cluster, struct view *view);
-/* Before a node's life ends: what it has proposed may stand yet. */
-void cluster_note_proposal(struct cluster_node *node);
+/* Updates `torn`. Call it before a node's process ends, too. */
+void cluster_note_torn(struct cluster_node *node);
 /* C4: whether another node than this one is whole. */
 bool cluster_has_other(struct cluster *cluster, const struct cluster_node *node);
 /* The node that serves as the primary, or NULL. */

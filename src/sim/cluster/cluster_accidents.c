@@ -319,9 +319,6 @@ static bool clone_is_spare(struct cluster_accidents *a)
 {
     struct cluster_node *node = a->node, *clone = &a->clone;
     const struct incarnation_home original = home_on_disk(node->base.disk);
-    cluster_note_proposal(clone);
-    if (clone->proposed.number > node->proposed.number)
-        node->proposed = clone->proposed;
     return incarnation_outdates(home_registered(&a->cluster->homes, node->number), &original) &&
            cluster_has_other(a->cluster, clone);
 }

@@ -78,7 +78,7 @@ static void abandon(struct sim_node *base)
     struct cluster_node *node = OWNER(base, struct cluster_node, base);
     node->retires = node->disposed = false;
     node_rot_abandon(node);
-    cluster_note_proposal(node);
+    cluster_note_torn(node);
     cluster_chunks_bury(node);
     connections_close(node);
     if (base->manager)

@@ -36,16 +36,13 @@ static void look_at_lost(struct cluster_node *node, const struct view *view)
         node->lost = false;
 }
 
-void cluster_note_proposal(struct cluster_node *node)
+void cluster_note_torn(struct cluster_node *node)
 {
     struct rm_status status;
     if (!node->base.manager)
         return;
     rm_status(node->base.manager, &status);
     node->torn = !status.whole;
-    /* A paused original must not hide the later proposal of its clone. */
-    if (status.proposed.number > (node->in_accident ? node->proposed.number : 0))
-        node->proposed = status.proposed;
 }
 
 /* Where copies vote, a quorum has to be, and none of those in the middle of a copy. */
@@ -88,32 +85,53 @@ static bool has_latest(struct cluster *cluster, const struct cluster_node *but)
     return false;
 }
 
-/* It may yet propose a view in which only the members that have answered it are whole. */
-static bool is_fenced_candidate(const struct cluster_node *node)
+struct loss {
+    const struct cluster *cluster;
+    const struct cluster_node *node;
+    bool is_tolerated;
+};
+
+static void judge_pending_view(void *ctx, struct bytes value)
+{
+    struct loss *loss = ctx;
+    struct view view;
+    if (value.data && record_decode_view(value, &view) == OK)
+        loss->is_tolerated &= has_whole(loss->cluster, &view, loss->node);
+}
+
+/* It may repeat its proposal. A fenced candidate may yet propose a view in which only the members
+ * that have answered it are whole. */
+static void judge_proposer(struct loss *loss, const struct cluster_node *other, uint64_t view)
 {
     struct rm_status status;
-    if (!node->base.up || !node->base.manager)
-        return false;
-    rm_status(node->base.manager, &status);
-    return status.fenced && primary_role(node->base.manager) == ROLE_CANDIDATE;
+    if (!other->base.manager)
+        return;
+    rm_status(other->base.manager, &status);
+    if (status.proposed.number > view)
+        loss->is_tolerated &= has_whole(loss->cluster, &status.proposed, loss->node);
+    if (other != loss->node && other->base.up && status.fenced &&
+        primary_role(other->base.manager) == ROLE_CANDIDATE)
+        loss->is_tolerated = false;
 }
 
 bool cluster_has_other(struct cluster *cluster, const struct cluster_node *node)
 {
+    char key[REGISTRY_KEY_MAX + 1];
     struct view view;
     if (!cluster_view(cluster, &view))
         return false;
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         look_at_lost(&cluster->nodes[i], &view);
-        cluster_note_proposal(&cluster->nodes[i]);
+        cluster_note_torn(&cluster->nodes[i]);
     }
-    bool found = has_latest(cluster, node) && has_whole(cluster, &view, node);
-    for (uint32_t i = 0; i < cluster->node_count && found; i++) {
-        const struct cluster_node *other = &cluster->nodes[i];
-        found = other->proposed.number <= view.number || has_whole(cluster, &other->proposed, node);
-        found = found && (other == node || !is_fenced_candidate(other));
-    }
-    return found;
+    struct loss loss = {cluster, node,
+                        has_latest(cluster, node) && has_whole(cluster, &view, node)};
+    for (uint32_t i = 0; i < cluster->node_count; i++)
+        judge_proposer(&loss, &cluster->nodes[i], view.number);
+    /* A proposal outlives the process that sent it, however that ended. */
+    sim_registry_pending(cluster->registry, record_key_uuid(key, "view", cluster->identity.uuid),
+                         judge_pending_view, &loss);
+    return loss.is_tolerated;
 }
 
 struct cluster_node *cluster_primary(struct cluster *cluster)
