@@ -249,7 +249,7 @@ static struct cell_home *follow(struct looking *looking, const struct cell_home 
     json_array_append_new(looking->chain, json_pack("{s:s, s:s, s:s}", "from", home->file.name,
                                                     "to", pointer.name, "by", way));
     looking->followed = pointer.number;
-    if (pointer_home(&pointer, NULL, path, &why) == OK) {
+    if (pointer_home(&pointer, home->path, path, &why) == OK) {
         pointer_volume(&pointer, looking->place.volume, looking->place.volume);
         return cell_home_at(path);
     }

@@ -40,8 +40,8 @@ const char *taken_obstacle(const char *home)
         (!identity.machine && identity.uid == IDENTITY_UID_ANY))
         return NULL;
     return "this machine is now restricted or bound to one user, so it cannot send the hoard's "
-           "changes. To send them, have its certificate revoked, and join again with a code from: "
-           "pactfs invite --client";
+           "changes. To send them, it must join again as a client that is trusted with all volumes "
+           "and users, which is for the cell's administrator to decide";
 }
 
 /* --- with the mounts of the home --- */

@@ -58,14 +58,26 @@ static const char *judge_directories(struct errand *errand, const struct mount_e
     return cause;
 }
 
+static const char *say_deleted(const char *home)
+{
+    static char sentence[200];
+    struct identity own;
+    if (!home_client_identity(home, &own))
+        return "this machine was deleted, and its grants are gone";
+    (void)snprintf(sentence, sizeof sentence,
+                   "this machine was deleted, and its grants are gone. Unmount, and join again, "
+                   "with a code from: %s",
+                   invite_command(identity_rights(&own)).text);
+    return sentence;
+}
+
 static const char *judge(const char *home, const struct mount_entry *entry, const json_t *own)
 {
     const json_t *grants = json_object_get(own, "grants");
     struct volume_id id = {0};
     struct store_error ignored;
     if (json_get_true(own, "machine_deleted"))
-        return "this machine was deleted, and its grants are gone. Unmount, and join again, with a "
-               "code from: pactfs invite --client --restricted";
+        return say_deleted(home);
     if (!json_array_size(grants))
         return "its grant is gone. An administrator gives another with: pactfs grant create";
     if (json_get_true(json_array_get(grants, 0), "volume_deleted"))

@@ -10,6 +10,7 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/registry/invitation.h"
+#include "core/registry/rights.h"
 #include "core/wire/message.h"
 
 bool invite_is_current(const struct plane *plane, const struct record_invite *invite)
@@ -112,6 +113,11 @@ static enum err conclude(struct enrolment *e, enum enrolment_verdict verdict)
     return ERR_AGAIN;
 }
 
+static struct machine_rights rights_of(const struct record_invite *invite)
+{
+    return (struct machine_rights){invite->role, invite->restricted, invite->uid};
+}
+
 static enum err decide(struct enrolment *e)
 {
     struct edit *edit = &e->edit;
@@ -122,8 +128,8 @@ static enum err decide(struct enrolment *e)
         !invite_is_current(edit->plane, &e->invite) ||
         (e->invite.role != ROLE_GUEST && e->ops->is_revoked(e)))
         return err_say(&e->why, ERR_PERM,
-                       "The invitation is unknown, or has expired or was revoked. Ask for another: "
-                       "pactfs invite");
+                       "The invitation is unknown, or has expired or was revoked. Ask the "
+                       "cell's administrator for another.");
     const struct key_entry *receipt =
         edit_read(edit, record_key_text(key, "given", e->invite.reusable ? e->applicant : e->hash));
     if (receipt->revision && e->ops->owns(e, receipt->value))
@@ -131,7 +137,8 @@ static enum err decide(struct enrolment *e)
     if ((e->invite.used || receipt->revision) && !MUTANT(invitation_reused))
         return err_say(&e->why, ERR_PERM,
                        "The invitation was used already, and is valid for one machine. Ask for "
-                       "another: pactfs invite");
+                       "another: %s",
+                       invite_command(rights_of(&e->invite)).text);
     enum err err = check_applicant(e);
     if (err != OK)
         return err;

@@ -1,1 +1,1 @@
-core_sources += files('invitation.c', 'records.c')
+core_sources += files('invitation.c', 'records.c', 'rights.c')

@@ -30,7 +30,7 @@
 #include <stdint.h>
 
 #include "core/base/err.h"
-#include "core/registry/records.h"
+#include "core/registry/rights.h"
 
 #define IDENTITY_DAYS        365u
 #define IDENTITY_GUEST_DAYS  7u
@@ -50,6 +50,11 @@ struct identity {
     uint64_t serial;   /* of the certificate: random, unique in the cell */
     int64_t not_after; /* seconds since 1970 */
 };
+
+static inline struct machine_rights identity_rights(const struct identity *identity)
+{
+    return (struct machine_rights){identity->role, identity->machine != 0, identity->uid};
+}
 
 /* All errors come with a sentence in error->text; a file that is not there is NOENT. Writing makes
  * DIR (0700) when only it is missing. */

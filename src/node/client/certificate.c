@@ -73,8 +73,8 @@ enum err certificate_choose(struct connection *connection)
     }
     if (!connection->certificate)
         return err_say(&connection->error, ERR_CERTIFICATE,
-                       "there is no client certificate in %.300s. Join the cell with a code from: "
-                       "pactfs invite --client",
+                       "there is no client certificate in %.300s. Ask the cell's administrator for "
+                       "an invitation, and join again",
                        connection->tls);
     enum err err = refresh(connection);
     if (err == OK)
@@ -82,8 +82,9 @@ enum err certificate_choose(struct connection *connection)
     if (err == OK && identity.not_after <= (int64_t)time(NULL))
         err = err_say(&connection->error, ERR_CERTIFICATE,
                       "the certificate %.300s has expired on %s. Join the cell again with a code "
-                      "from: pactfs invite --client",
-                      path, certificate_day(identity.not_after, day));
+                      "from: %s",
+                      path, certificate_day(identity.not_after, day),
+                      invite_command(identity_rights(&identity)).text);
     connection->guest = err == OK && identity.role == ROLE_GUEST;
     connection->restricted = err == OK && identity.machine != 0;
     connection->judged = connection->guest || (err == OK && identity.role == ROLE_CLIENT &&
@@ -144,14 +145,21 @@ static bool ask_anew(struct connection *connection, uint64_t now)
         setup_refresh(connection->forward.home, &error)); /* nodes answer, so this is quick */
 }
 
-const char *certificate_remedy(const struct connection *connection)
+struct invite_command certificate_invite(const struct connection *connection)
 {
-    if (connection->guest)
-        return "join again with a new guest code from the cell's administrator";
-    if (connection->restricted)
-        return "join again under a new name or after pactfs machine delete, with a code from: "
-               "pactfs invite --client --restricted";
-    return "join again, with a code from: pactfs invite --client";
+    return invite_command((struct machine_rights){connection->guest ? ROLE_GUEST : ROLE_CLIENT,
+                                                  connection->restricted, connection->uid});
+}
+
+struct remedy certificate_remedy(const struct connection *connection)
+{
+    struct remedy remedy = {"join again with a new guest code from the cell's administrator"};
+    if (!connection->guest)
+        (void)snprintf(remedy.text, sizeof remedy.text, "join again%s, with a code from: %s",
+                       connection->restricted ? " under a new name or after pactfs machine delete"
+                                              : "",
+                       certificate_invite(connection).text);
+    return remedy;
 }
 
 /* Waiting would change nothing: a certificate that was revoked, or has expired, stays so. Programs
@@ -168,7 +176,7 @@ static void look_for_refusal(struct connection *connection, uint64_t now)
     connection->refused = true;
     connection_say(connection,
                    "%s Programs that need the cell get errors from now on. Unmount, and %s",
-                   sentence, certificate_remedy(connection));
+                   sentence, certificate_remedy(connection).text);
     remote_refuse(connection->stack.remote, ERR_CERTIFICATE);
 }
 

@@ -243,7 +243,8 @@ static enum err believe(struct connection *connection, const json_t *answer)
         return err_say(
             &connection->error, ERR_PERM,
             "This machine is bound to one user, and cannot use the volume '%s': its replicas trust "
-            "the owner's key to act as any user. Join with a code from: pactfs invite --client",
+            "the owner's key to act as any user. Use a machine that is trusted with the files of "
+            "all users",
             connection->volume);
     enum err err = trust_check(&trust, &connection->trusted, &connection->error);
     if (err != OK || !contract_traits(&connection->contract)->byzantine)
@@ -453,7 +454,7 @@ enum err connection_refusal(const struct connection *connection, struct store_er
             connection->volume);
     if (connection->refused)
         return err_say(why, ERR_ACCES, "the cell refuses this machine: %s",
-                       certificate_remedy(connection));
+                       certificate_remedy(connection).text);
     return OK;
 }
 

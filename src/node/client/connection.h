@@ -25,6 +25,7 @@
 #include "core/client/stack.h"
 #include "core/client/transaction/joint.h"
 #include "core/contract/effects.h"
+#include "core/registry/rights.h"
 #include "core/store/store.h"
 #include "io/tls/transport.h"
 #include "node/cell_file.h"
@@ -216,7 +217,12 @@ enum err certificate_choose(struct connection *connection);
 /* A node has answered. That ends a refusal by nodes whose clocks were wrong. */
 void certificate_accepted(struct connection *connection);
 /* What a person does about a refusal, after unmounting: "join again, ...". */
-const char *certificate_remedy(const struct connection *connection);
+struct remedy {
+    char text[160];
+};
+struct remedy certificate_remedy(const struct connection *connection);
+/* The command whose code gives this client the rights that it has. */
+struct invite_command certificate_invite(const struct connection *connection);
 void certificate_tick(struct connection *connection, uint64_t now);
 
 #endif

@@ -37,6 +37,8 @@ static bool leads_on(const struct connection *connection, const struct ring_loca
            migration_follows(passed, pointer);
 }
 
+#define FORWARD_WORDS_MAX 64u
+
 static const char *identity_words(const struct connection *connection, char out[FORWARD_WORDS_MAX])
 {
     const char *restricted = connection->restricted ? "restricted " : "";
@@ -49,44 +51,25 @@ static const char *identity_words(const struct connection *connection, char out[
     return out;
 }
 
-const char *forward_invite_options(const struct connection *connection, char out[FORWARD_WORDS_MAX])
-{
-    const char *restricted = connection->restricted ? " --restricted" : "";
-    if (connection->guest)
-        return "--guest";
-    if (connection->judged)
-        snprintf(out, FORWARD_WORDS_MAX, "--client%s --uid %lld", restricted,
-                 (long long)connection->uid);
-    else
-        snprintf(out, FORWARD_WORDS_MAX, "--client%s", restricted);
-    return out;
-}
-
 static enum err check_identity(const struct connection *connection, const struct connection *other,
                                const char *cell, struct store_error *why)
 {
-    char was[FORWARD_WORDS_MAX], would[FORWARD_WORDS_MAX], options[FORWARD_WORDS_MAX];
+    char was[FORWARD_WORDS_MAX], would[FORWARD_WORDS_MAX];
     if (other->guest == connection->guest && other->uid == connection->uid &&
         other->restricted == connection->restricted)
         return OK;
     return err_say(why, ERR_PERM,
                    "this machine has mounted the volume as %s, and has joined the cell '%s' as %s. "
-                   "Run pactfs invite %s there, and here: pactfs join CODE NEW-HOME",
+                   "Run %s there, and here: pactfs join CODE NEW-HOME",
                    identity_words(connection, was), cell, identity_words(other, would),
-                   forward_invite_options(connection, options));
+                   certificate_invite(connection).text);
 }
 
 struct connection *forward_open(const struct connection *connection,
                                 const struct ring_location *pointer, struct store_error *why)
 {
     char home[HOME_PATH_MAX];
-    char options[FORWARD_WORDS_MAX];
     enum err err = pointer_home(pointer, connection->home, home, why);
-    if (err == ERR_NOENT) /* its advice must keep the identity */
-        err_say(why, err,
-                "this machine has not joined the cell '%s' (%.100s). Run pactfs invite %s there, "
-                "and here: pactfs join CODE NEW-HOME",
-                pointer->name, pointer->addresses[0], forward_invite_options(connection, options));
     if (err != OK)
         return NULL;
     struct connection *other = zalloc(sizeof *other);

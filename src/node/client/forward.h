@@ -10,8 +10,6 @@
 #include "core/wire/message.h"
 #include "node/discovery/pointer.h"
 
-#define FORWARD_WORDS_MAX 64u
-
 struct connection;
 struct proof;
 
@@ -47,9 +45,6 @@ bool forward_due(struct connection *connection, uint64_t now);
  * sentence: this machine has no home there, or a running client would become another user. */
 struct connection *forward_open(const struct connection *connection,
                                 const struct ring_location *pointer, struct store_error *why);
-/* The options of pactfs invite that give this client the same identity in another cell. */
-const char *forward_invite_options(const struct connection *connection,
-                                   char out[FORWARD_WORDS_MAX]);
 void forward_stop(struct connection *connection);
 
 #endif

@@ -172,19 +172,18 @@ static enum err judge(const struct connection *connection, const json_t *answer,
     const json_t *user = json_object_get(proof->question, "user");
     const char *cell = proof->target.name, *error = json_get_string(answer, "error");
     long long uid = connection->uid;
-    char options[FORWARD_WORDS_MAX];
     if (proof->err != OK)
         return err_say(why, proof->err,
                        "it cannot connect to the cell '%s' (%.250s). Repair the network; or run "
-                       "pactfs invite %s there, and here: pactfs join CODE NEW-HOME",
-                       cell, proof->why.text, forward_invite_options(connection, options));
+                       "%s there, and here: pactfs join CODE NEW-HOME",
+                       cell, proof->why.text, certificate_invite(connection).text);
     if (!json_get_true(answer, "ok"))
         return err_say(why, ERR_PERM, "the cell '%s' refuses it: %.400s", cell, error ? error : "");
     if (json_is_object(user) && !json_equal(user, json_object_get(answer, "user")))
         return err_say(why, ERR_PERM,
                        "user %lld has other groups in the cell '%s'. Give the user the same groups "
-                       "on its nodes, and then run there: pactfs invite %s",
-                       uid, cell, forward_invite_options(connection, options));
+                       "on its nodes, and then run there: %s",
+                       uid, cell, certificate_invite(connection).text);
     return check_grants(connection, answer, why);
 }
 

@@ -17,6 +17,7 @@
 #include "core/base/assert.h"
 #include "core/registry/invitation.h"
 #include "io/json.h"
+#include "io/tls/identity.h"
 #include "io/tls/signer.h"
 #include "io/whole_file.h"
 #include "node/discovery/homes.h"
@@ -97,20 +98,32 @@ static bool has_authority(const char *home, const struct ring_location *pointer)
            memcmp(fingerprint, pointer->fingerprint, sizeof fingerprint) == 0;
 }
 
+/* Those of a client without limits, if the home has no client's certificate. */
+static struct machine_rights rights_in(const char *home)
+{
+    char path[HOME_PATH_MAX + 32];
+    struct identity identity;
+    struct store_error ignored;
+    snprintf(path, sizeof path, "%s/tls/client.crt", home);
+    if (identity_load(path, &identity, &ignored) != OK)
+        return (struct machine_rights){.role = ROLE_CLIENT, .uid = IDENTITY_UID_ANY};
+    return identity_rights(&identity);
+}
+
 enum err pointer_home(const struct ring_location *pointer, const char *usual,
                       char out[HOME_PATH_MAX], struct store_error *error)
 {
     char uuid[33];
     record_uuid_print(pointer->cell, uuid);
-    if (usual && has_authority(usual, pointer)) {
+    if (has_authority(usual, pointer)) {
         snprintf(out, HOME_PATH_MAX, "%s", usual);
         return OK;
     }
     if (homes_find(uuid, NULL, out, error) != OK)
         return err_say(error, ERR_NOENT,
-                       "this machine has not joined the cell '%s' (%.100s). Run pactfs invite "
-                       "--client there, and here: pactfs join CODE NEW-HOME",
-                       pointer->name, pointer->addresses[0]);
+                       "this machine has not joined the cell '%s' (%.100s). Run %s there, and "
+                       "here: pactfs join CODE NEW-HOME",
+                       pointer->name, pointer->addresses[0], invite_command(rights_in(usual)).text);
     if (!has_authority(out, pointer))
         return err_say(error, ERR_CERTIFICATE,
                        "the home %.300s has another certificate authority than the cell '%s'", out,

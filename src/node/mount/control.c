@@ -33,7 +33,8 @@ static json_t *refusal_trouble(const struct mounting *mounting)
     const char *effect = copy_host_alone(mounting)
                              ? "programs continue offline, and their changes stay in the hoard"
                              : "programs get errors";
-    return json_sprintf("%s: %s. Unmount, and %s", cause, effect, certificate_remedy(connection));
+    return json_sprintf("%s: %s. Unmount, and %s", cause, effect,
+                        certificate_remedy(connection).text);
 }
 
 /* Why programs get errors; "": they do not, as far as is known. */

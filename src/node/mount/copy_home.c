@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "core/base/hex.h"
+#include "core/base/text.h"
 #include "core/replica/offline/follower.h"
 #include "core/store/elsewhere.h"
 #include "core/store/start.h"
@@ -325,8 +326,11 @@ const char *copy_home_say_forked(const struct copy_home *copy, bool answers,
 {
     const char *name = json_get_string(copy->known, "name");
     char way[360] = "Copy them out of the mount";
+    struct text path = {0};
+    text_add_shell(&path, copy->path);
     if (!answers)
-        snprintf(way, sizeof way, "To read them: pactfs salvage %.300s DIR", copy->path);
+        snprintf(way, sizeof way, "To read them: pactfs salvage %.300s DIR", path.data);
+    text_free(&path);
     snprintf(out, COPY_FORKED_TEXT,
              "the volume has lost changes that this hoard has, so the two are never merged. The "
              "hoard may have the last copy of some files, and PactFS cannot list them. %s. To "

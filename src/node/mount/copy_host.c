@@ -164,10 +164,10 @@ static const char *unfit(const struct mounting *mounting)
         return "this machine is a guest of the cell, and guests cannot hoard.";
     if (connection->restricted)
         return "this machine is restricted to its grants, and a hoard could not be withdrawn with "
-               "them. Let it join with a code of: pactfs invite --client";
+               "them. Only a client that is trusted with all volumes can hoard.";
     if (connection->judged)
-        return "this machine is bound to one user, and a hoard has the files of all users. Join "
-               "with a code from: pactfs invite --client";
+        return "this machine is bound to one user, and a hoard has the files of all users. Only "
+               "a client that is trusted with those can hoard.";
     return NULL;
 }
 

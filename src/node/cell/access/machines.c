@@ -64,7 +64,8 @@ void access_enrol(struct edit *edit, const struct identity *client, const char *
 
 /* --- finding one --- */
 
-bool access_has_namesake(const struct cell *cell, const char *name)
+/* `uid`: the user to whom it is bound, or IDENTITY_UID_ANY. */
+static bool find_namesake(const struct cell *cell, const char *name, int64_t *uid)
 {
     struct key_range range = catalog_keys(cell->catalog, ISSUED_KEYS);
     bool found = false;
@@ -78,20 +79,27 @@ bool access_has_namesake(const struct cell *cell, const char *name)
         found = owner && role && strcmp(owner, name) == 0 && cell_role(role) != ROLE_GUEST &&
                 !json_get_true(issued, "restricted") &&
                 json_get_integer(issued, "not_after") > cell_wall(cell) / 1000000000;
+        *uid = json_get_integer(issued, "uid");
         json_decref(issued);
     }
     return found;
 }
 
+bool access_has_namesake(const struct cell *cell, const char *name)
+{
+    int64_t uid;
+    return find_namesake(cell, name, &uid);
+}
+
 static enum err say_unknown(const struct cell *cell, const char *name, struct store_error *why)
 {
-    if (access_has_namesake(cell, name))
+    struct machine_rights restricted = {.role = ROLE_CLIENT, .restricted = true};
+    if (find_namesake(cell, name, &restricted.uid))
         return err_say(why, ERR_NOENT,
                        "The machine '%s' is not restricted: it reaches every volume, and grants do "
                        "not apply to it. To restrict a client, revoke its certificate (pactfs "
-                       "certificate list), and let it join again with a code of: pactfs invite "
-                       "--client --restricted",
-                       name);
+                       "certificate revoke %s), and let it join again with a code of: %s",
+                       name, name, invite_command(restricted).text);
     return err_say(why, ERR_NOENT,
                    "There is no restricted client '%.80s'. See: pactfs machine list", name);
 }

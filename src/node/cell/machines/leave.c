@@ -166,9 +166,9 @@ static json_t *leave_overdue(const struct leave *leave)
     const json_t *blocked = json_object_get(leave->blockers, "blocked");
     return refusal_new(ERR_CONFLICT,
                        "The node has not left: the primary of '%s' cannot move because of %s. %s "
-                       "Keep the node running, and then repeat: pactfs leave %u",
+                       "Keep the node running, and then repeat the command.",
                        json_get_string(leave->blockers, "volume"), json_get_string(blocked, "text"),
-                       json_get_string(blocked, "remedy"), leave->node);
+                       json_get_string(blocked, "remedy"));
 }
 
 void leave_over(struct cell *cell)

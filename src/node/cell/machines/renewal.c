@@ -89,7 +89,8 @@ static bool owner_of(struct ask *ask, const char *old, const char *request,
                  "That is not a certificate of this cell and a request by its owner.");
     } else if (identity->not_after < cell_wall(ask->cell) / 1000000000) {
         ask_fail(ask, ERR_CERTIFICATE,
-                 "The certificate has expired. Join again, with a code from: pactfs invite");
+                 "The certificate has expired. Join again, with a code from: %s",
+                 invite_command(identity_rights(identity)).text);
         sound = false;
     } else if (serial_revoked(ask->cell, identity->serial) ||
                (identity->code && serial_revoked(ask->cell, identity->code))) {

@@ -95,9 +95,9 @@ static enum err refuse_whole(const char *home, struct store_error *error)
     free(file);
     if (has_node)
         return err_say(error, ERR_EXIST,
-                       "%.300s is the home of a machine in a cell already. Start it with: "
-                       "pactfs serve '%.100s'",
-                       home, home);
+                       "%.300s is the home of a machine in a cell already. Start it with "
+                       "pactfs up, or name another home",
+                       home);
     return err_say(error, ERR_EXIST,
                    "%.200s is the home of a machine in a cell already. Name another home with "
                    "--home DIR. A client can join again in its own home, with a client's code of "
