@@ -56,6 +56,7 @@ struct arguments {
         const char *value;
     } given[GIVEN_MAX]; /* in their order; see option_value and option_given */
     unsigned given_count;
+    const struct arguments *typed; /* of a copy in which words were replaced: the original */
 };
 
 struct command {

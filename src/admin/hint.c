@@ -12,6 +12,7 @@
 
 #include "admin/admin.h"
 #include "admin/format.h"
+#include "core/base/assert.h"
 #include "core/metrics/shown.h"
 
 static struct {
@@ -19,13 +20,19 @@ static struct {
     char value[HOME_PATH_MAX]; /* empty: nothing is added */
 } told[] = {{"--home", NULL, ""}, {"--dir", "demo", ""}};
 static bool invites_here;
-static const struct command *(*find_named)(const char *name); /* NULL: no hint is completed */
+static const struct hint_table *commands; /* NULL: no hint is completed */
 static char *const *command_line;
 
-void hint_begin(const struct command *(*find)(const char *name), char *const *argv)
+void hint_begin(const struct hint_table *table, char *const *argv)
 {
-    find_named = find;
+    commands = table;
     command_line = argv;
+}
+
+const struct hint_table *hint_table(void)
+{
+    INVARIANT(commands);
+    return commands;
 }
 
 const char *shell_word(const char *word)
@@ -52,18 +59,10 @@ void hint_demo(const char *dir)
     snprintf(told[1].value, sizeof told[1].value, "%s", dir);
 }
 
-static bool takes(const struct command *command, const char *name)
+static bool begins_with_any(const char *words, const char *const *names)
 {
-    const struct option *option = command->options;
-    while (option->name && strcmp(option->name, name) != 0)
-        option++;
-    return option->name != NULL;
-}
-
-static bool begins_with_any(const char *words, const char *const *commands)
-{
-    for (; *commands; commands++)
-        if (strncmp(words, *commands, strlen(*commands)) == 0)
+    for (; *names; names++)
+        if (strncmp(words, *names, strlen(*names)) == 0)
             return true;
     return false;
 }
@@ -83,12 +82,12 @@ static void add_told(const char *word, size_t len, struct text *text)
 {
     char name[32];
     snprintf(name, sizeof name, "%.*s", (int)len, word);
-    const struct command *command = find_named ? find_named(name) : NULL;
-    if (!command || is_elsewhere(word))
+    const char *option = commands ? commands->home_option(name) : NULL;
+    if (!option || is_elsewhere(word))
         return;
     size_t line = strcspn(word, "\n");
     for (size_t i = 0; i < sizeof told / sizeof *told; i++)
-        if (told[i].value[0] && takes(command, told[i].option) &&
+        if (told[i].value[0] && strcmp(option, told[i].option) == 0 &&
             (!told[i].only || strcmp(told[i].only, name) == 0) &&
             !memmem(word, line, told[i].option, strlen(told[i].option)))
             text_add(text, " %s %s", told[i].option, shell_word(told[i].value));

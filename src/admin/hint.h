@@ -15,10 +15,18 @@
 
 #include "core/base/text.h"
 
-struct command;
+/* What hints need of the table of commands. A `command` is a name such as "quota set". */
+struct hint_table {
+    /* "--home" or "--dir", by which the commands with this first word take a home; or NULL. */
+    const char *(*home_option)(const char *word);
+    bool (*takes)(const char *command, const char *option);
+    /* Is `command` also a noun, with this verb? */
+    bool (*is_verb)(const char *command, const char *word);
+};
 
-/* `find` gives the command of a name, or NULL. The command line has to stay valid. */
-void hint_begin(const struct command *(*find)(const char *name), char *const *argv);
+/* Both have to stay valid. */
+void hint_begin(const struct hint_table *table, char *const *argv);
+const struct hint_table *hint_table(void);
 
 /* The word for a shell: as it is, or in quotes. Valid until 8 more were asked for. */
 const char *shell_word(const char *word);

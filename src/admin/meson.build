@@ -12,6 +12,7 @@ cli_sources += files(
   'hint.c',
   'mount_volume.c',
   'mounts.c',
+  'next_command.c',
   'output.c',
   'own_cells.c',
   'own_grants.c',

@@ -315,6 +315,13 @@ void mount_flags_given(const struct arguments *arguments, char flags[MOUNT_FLAGS
             line_add(&line, "%s%s", line.len ? "," : "", mount_flags[i].flag);
 }
 
+void mount_flags_suggest(struct next_command *next, const char *flags)
+{
+    for (size_t i = 0; i < FLAG_COUNT; i++)
+        if (has_flag(flags, mount_flags[i].flag))
+            next_command_add(next, mount_flags[i].option, NULL);
+}
+
 bool mount_flags_read_only(const char *flags)
 {
     return has_flag(flags, "ro");

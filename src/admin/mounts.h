@@ -8,6 +8,7 @@
 
 #include "admin/admin.h"
 #include "admin/caches.h"
+#include "admin/next_command.h"
 #include "node/client/volume_id.h"
 #include "node/mount/subdirectory.h"
 
@@ -90,6 +91,8 @@ enum err mounts_look_up(const char *home, const struct mount_entry *entry, struc
 /* The flags of mount(8) that options such as --nosuid ask for, with commas between. */
 #define MOUNT_FLAGS_MAX 48u
 void mount_flags_given(const struct arguments *arguments, char flags[MOUNT_FLAGS_MAX]);
+/* The reverse: adds the options that ask for these flags. */
+void mount_flags_suggest(struct next_command *next, const char *flags);
 /* Is ro, or notify, among such flags? They may be NULL. */
 bool mount_flags_read_only(const char *flags);
 bool mount_flags_ino32(const char *flags);

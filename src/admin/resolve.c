@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "admin/hint.h"
+#include "admin/next_command.h"
 #include "admin/resolve_private.h"
 #include "core/base/assert.h"
 
@@ -73,12 +74,12 @@ static enum err take_cell_home(const struct resolving *r)
     if (err != OK || (r->flags & RESOLVE_CELL_HOME))
         return err;
     if (!r->word)
-        return err_say(r->why, ERR_USAGE, "name a volume: pactfs %s NAME. See: pactfs volume list",
-                       r->arguments->command);
-    return err_say(r->why, ERR_USAGE,
-                   "%.200s is the home of a machine in a cell, not a volume. Name a volume: pactfs "
-                   "%s --home %.200s VOLUME",
-                   ref->home, r->arguments->command, shell_word(ref->home));
+        return err_say(r->why, ERR_USAGE, "name a volume: %.300s. See: pactfs volume list",
+                       NEXT_COMMAND(r->arguments, .words = {"NAME"}));
+    return err_say(
+        r->why, ERR_USAGE,
+        "%.200s is the home of a machine in a cell, not a volume. Name a volume: %.400s", ref->home,
+        NEXT_COMMAND(r->arguments, .words = {"VOLUME"}, .options = {{"--home", ref->home}}));
 }
 
 /* The mount is another user's or container's, but one of this user's cells may have the volume. */

@@ -28,6 +28,9 @@ int command_txn(const struct arguments *arguments);
 int mount_local(const struct arguments *arguments);
 /* Do the options ask for nosuid, nodev or noexec, and the local mount has not got it? */
 bool lacks_mount_flags(const struct arguments *arguments, const char *mount);
+/* The command that mounts a local volume as its `status` describes, and with the given options. */
+const char *mount_local_again(const struct arguments *arguments, const char *dir, const char *home,
+                              const json_t *status);
 /* Has the node of a home with one volume mount that at `dir`; its answer, or NULL. */
 json_t *ask_mount(const struct arguments *arguments, struct client *client, const char *dir);
 /* `home`: as its user names it, or NULL. */
@@ -121,8 +124,6 @@ int print_contract_table(void);
 
 /* command_up.c: waits until the running node of this home reaches the registry. */
 int await_registry(const char *path);
-/* line/line.c: "" or "create ", whichever `pactfs mount` needs before this name. */
-const char *mount_verb_for(const char *name);
 /* line/line.c: runs the command `words`, which end with NULL, as a step of `outer`. `home` is for
  * its --home, or NULL. */
 int run_command(const struct arguments *outer, const char *home, const char *const *words);

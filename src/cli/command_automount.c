@@ -17,6 +17,7 @@
 
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/next_command.h"
 #include "automount/commands.h"
 #include "automount/points.h"
 #include "automount/space.h"
@@ -432,12 +433,13 @@ int command_mount_any(const struct arguments *arguments)
             return EXIT_USAGE;
         }
     if (all && arguments->words[1]) {
-        complain("--all takes only a directory: pactfs mount --all [DIR]");
+        complain("--all takes only a directory: %s",
+                 NEXT_COMMAND(arguments, .words = {arguments->words[1], NO_WORD}));
         return EXIT_USAGE;
     }
     if (option_given(arguments, "--cell") &&
         (!all || !arguments->words[0] || has_several_homes(arguments))) {
-        complain("--cell mounts the tree of one cell: pactfs mount --all DIR --cell CELL");
+        complain("--cell mounts the tree of one cell; it needs --all, a directory, and one home");
         return EXIT_USAGE;
     }
     if (all && option_given(arguments, "--cache")) {
@@ -449,7 +451,8 @@ int command_mount_any(const struct arguments *arguments)
         return EXIT_USAGE;
     }
     if (!all && !arguments->words[0]) {
-        complain("an argument is missing: pactfs mount VOLUME DIR, or pactfs mount --all");
+        complain("an argument is missing; add --all, or name a volume and a directory: %s",
+                 NEXT_COMMAND(arguments, .words = {"VOLUME", "DIR"}));
         return EXIT_USAGE;
     }
     return all ? mount_all(arguments) : command_mount(arguments);

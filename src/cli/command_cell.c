@@ -15,6 +15,7 @@
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/next_command.h"
 #include "admin/own_grants.h"
 #include "admin/progress.h"
 #include "admin/unit.h"
@@ -197,8 +198,8 @@ int command_init(const struct arguments *arguments)
     bool json = option_given(arguments, "--json");
     const char *listen = option_value(arguments, "--listen");
     if (!listen) {
-        complain("give the address at which other machines reach this one, as in: pactfs init "
-                 "--listen 10.0.0.1:4700");
+        complain("give the address at which other machines reach this one, as in: %s",
+                 NEXT_COMMAND(arguments, .options = {{"--listen", "10.0.0.1:4700"}}));
         return EXIT_USAGE;
     }
     uint64_t invited = 0;
@@ -281,8 +282,10 @@ static int check_code(const struct arguments *arguments, const char *code)
     if (invitation_parse(bytes_from(code), &invitation, &fault) != OK)
         return complain("%s", fault.text);
     if (invitation.role == ROLE_NODE && !listen) {
-        complain("the invitation is for a node: give the address at which other machines reach "
-                 "this one, as in: pactfs join CODE --listen 10.0.0.2:4700");
+        complain(
+            "the invitation is for a node: give the address at which other machines reach "
+            "this one, as in: %s",
+            NEXT_COMMAND(arguments, .words = {"CODE"}, .options = {{"--listen", "10.0.0.2:4700"}}));
         return EXIT_USAGE;
     }
     if (invitation.role != ROLE_NODE && listen) {
@@ -935,7 +938,8 @@ static int leave(const struct arguments *arguments, const struct cell_home *home
             complain_answer(nodes);
         json_decref(nodes);
     } else if (!number) {
-        complain("this machine is not a node; name the node to remove, as in: pactfs leave 3");
+        complain("this machine is not a node; name the node to remove, as in: %s",
+                 NEXT_COMMAND(arguments, .words = {"NODE"}));
     }
     if (!number)
         return EXIT_FAILED;

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/next_command.h"
 #include "cli/check.h"
 #include "cli/cli.h"
 #include "core/base/assert.h"
@@ -235,7 +236,8 @@ int command_check(const struct arguments *arguments)
         return EXIT_DONE;
     }
     if (!check.name) {
-        complain("which history? As in: pactfs check HISTORY, or - for standard input");
+        complain("which history? Name a file, or - for standard input: %s",
+                 NEXT_COMMAND(arguments, .words = {"HISTORY"}));
         return EXIT_USAGE;
     }
     if (!option_number(arguments, &steps, &limits.steps))

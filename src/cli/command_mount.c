@@ -15,6 +15,7 @@
 #include "admin/cell_client.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/next_command.h"
 #include "admin/resolve.h"
 #include "admin/snapshot.h"
 #include "admin/wait.h"
@@ -73,8 +74,8 @@ static int mount_cell(const struct arguments *arguments, const struct cell_home 
     if (!dir && strchr(arguments->words[0], '/') && !start.subdirectory)
         dir = volume; /* CELL/VOLUME goes to ./VOLUME */
     if (!dir)
-        return complain("the mount point for '%s' is missing: pactfs mount %s DIR",
-                        arguments->words[0], shell_word(arguments->words[0]));
+        return complain("the mount point for '%s' is missing: %s", arguments->words[0],
+                        NEXT_COMMAND(arguments, .words = {[1] = "DIR"}));
     if (!record_name_sound(volume))
         return complain("'%s' is not a valid volume name; see: pactfs volume list", volume);
     if (start.committed && option_given(arguments, "--at"))
@@ -227,8 +228,8 @@ int command_mount(const struct arguments *arguments)
     bool local = !named && (is_volume_home(second) || (!second && strchr(first, '/')));
     struct cell_home *home = local ? NULL : cell_home_look(arguments);
     if (!local && second && is_volume_home(first) && (!home || strchr(first, '/')))
-        code = complain("%s is the home of a local volume, which comes last: pactfs mount %s %s",
-                        first, shell_word(second), shell_word(first));
+        code = complain("%s is the home of a local volume, which comes last: %s", first,
+                        NEXT_COMMAND(arguments, .words = {second, first}));
     else if (home)
         code = mount_cell(arguments, home, first, NULL);
     else if (named && !(home = cell_home_find(arguments, NULL))) /* it says why */
@@ -268,6 +269,23 @@ static void note_hoarded_changes(const char *home, const struct mount_entry *ent
     json_decref(hoard);
 }
 
+static const char *mount_again(const struct arguments *arguments, const struct mount_entry *entry,
+                               const char *volume, bool read_only)
+{
+    struct next_command next = {
+        .command = "mount", .words = {volume, entry->dir}, .without = {"--home"}};
+    if (entry->at[0])
+        next_command_add(&next, "--at", entry->at);
+    if (entry->committed)
+        next_command_add(&next, "--committed", NULL);
+    if (entry->subdirectory[0])
+        next_command_add(&next, "--subdir", entry->subdirectory);
+    if (entry->options.allow_other)
+        next_command_add(&next, "--allow-other", NULL);
+    mount_flags_suggest(&next, entry->options.known ? entry->options.flags : read_only ? "ro" : "");
+    return next_command_text(arguments, &next);
+}
+
 static int umount_cell(const struct arguments *arguments, const char *home,
                        const struct mount_entry *entry)
 {
@@ -288,16 +306,8 @@ static int umount_cell(const struct arguments *arguments, const char *home,
     else if (volume_is_absent(mounts_look_up(home, entry, &volume)))
         printf("unmounted; the volume '%s' is gone\n", volume.name);
     else
-        say_hint(
-            "unmounted; the volume '%s' stays. Mount it again with: pactfs mount%s%s%s%s %s%s %s\n",
-            volume.name,
-            entry->at[0]        ? " --at "
-            : entry->committed  ? " --committed"
-            : mounted.read_only ? " --read-only"
-                                : "",
-            entry->at[0] ? shell_word(entry->at) : "", entry->subdirectory[0] ? " --subdir " : "",
-            entry->subdirectory[0] ? shell_word(entry->subdirectory) : "",
-            mount_verb_for(volume.name), volume.name, shell_word(entry->dir));
+        printf("unmounted; the volume '%s' stays. Mount it again with: %s\n", volume.name,
+               mount_again(arguments, entry, volume.name, mounted.read_only));
     if (code == EXIT_DONE)
         note_hoarded_changes(home, entry);
     json_decref(answer);
@@ -411,8 +421,8 @@ static bool umount_by_name(const struct arguments *arguments, int *code)
         *code = umount_cell(arguments, home, &named.last);
     else if (named.count > 1)
         *code =
-            complain("the volume '%s' has %u mounts. Name the mount point, as in: pactfs umount %s",
-                     ref.id.name, named.count, shell_word(named.last.dir));
+            complain("the volume '%s' has %u mounts. Name the mount point, as in: %s", ref.id.name,
+                     named.count, NEXT_COMMAND(arguments, .words = {named.last.dir}));
     volume_ref_free(&ref);
     return named.count > 0;
 }

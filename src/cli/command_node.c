@@ -12,6 +12,7 @@
 #include "admin/hint.h"
 #include "admin/leaving.h"
 #include "admin/mounts.h"
+#include "admin/next_command.h"
 #include "admin/resolve.h"
 #include "admin/unit.h"
 #include "cli/cell_status.h"
@@ -198,6 +199,18 @@ int mount_local(const struct arguments *arguments)
     return code;
 }
 
+const char *mount_local_again(const struct arguments *arguments, const char *dir, const char *home,
+                              const json_t *status)
+{
+    /* For `up`, --cache is the index's. */
+    struct next_command next = {
+        .command = "mount", .words = {dir, home}, .without = {"--home", "--cache"}};
+    if (json_get_true(status, "allow_other") && geteuid() != 0)
+        next_command_add(&next, "--allow-other", NULL);
+    mount_flags_suggest(&next, answer_text(status, "mount_flags"));
+    return next_command_text(arguments, &next);
+}
+
 int umount_local(const struct arguments *arguments, const char *word)
 {
     char home[HOME_PATH_MAX];
@@ -209,6 +222,7 @@ int umount_local(const struct arguments *arguments, const char *word)
     if (dry_run(arguments))
         return preview(arguments, home, &client, false);
     home_load_state(home, &state);
+    json_auto_t *status = client_ask(&client, "status", ANSWER_MS);
     json_t *answer =
         client_ask_to_end(&client, "umount", option_given(arguments, "--force"), LEAVE_MS);
     if (!answer_ok(answer))
@@ -220,8 +234,8 @@ int umount_local(const struct arguments *arguments, const char *word)
     else if (json_get_true(answer, "stops"))
         printf("unmounted; its process exits, because mount(8) had started it\n");
     else
-        printf("unmounted; the volume stays up. Mount it again with: pactfs mount %s %s\n",
-               shell_word(state.mount), shell_word(home));
+        printf("unmounted; the volume stays up. Mount it again with: %s\n",
+               mount_local_again(arguments, state.mount, home, status));
     if (json_get_true(answer, "stops"))
         home_wait_for_end(&state);
     json_decref(answer);

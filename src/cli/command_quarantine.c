@@ -79,6 +79,7 @@ static int mount_entry(const struct quarantine *q)
         return complain("only a replica can be mounted; the files of this entry are in %s",
                         answer_text(entry, "path"));
     struct arguments salvage = *q->arguments;
+    salvage.typed = q->arguments;
     salvage.words[0] = answer_text(entry, "path");
     return command_salvage(&salvage);
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "admin/cell_client.h"
+#include "admin/next_command.h"
 #include "admin/own_grants.h"
 #include "cli/cli.h"
 #include "cli/ids.h"
@@ -131,8 +132,8 @@ static bool check_wish(const struct arguments *arguments, const struct quota_wis
     const struct quota_terms *terms = &wish->terms;
     const bool soft = terms->soft_bytes || terms->soft_files;
     if (!wish->bytes && !wish->files && !soft)
-        complain("name a limit: pactfs quota set %s 10G, or --files 100000, or both",
-                 arguments->words[0]);
+        complain("name a limit: a size, --files N, or both. For example: %s",
+                 NEXT_COMMAND(arguments, .words = {[1] = "10G"}));
     else if ((wish->bytes && terms->soft_bytes > wish->bytes) ||
              (wish->files && terms->soft_files > wish->files))
         complain("a soft limit cannot be above the hard one; lower it, or raise the hard limit");
@@ -177,8 +178,8 @@ static int remove_limit(const struct arguments *arguments, const struct quota_pl
     if (code != EXIT_DONE)
         return code;
     if (quota_place_remove(place, name) != 0)
-        return errno == ENODATA ? complain("there is no such quota; see: pactfs quota show %s",
-                                           arguments->words[0])
+        return errno == ENODATA ? complain("there is no such quota; see: %s",
+                                           NEXT_COMMAND(arguments, .command = "quota show"))
                                 : explain_errno(place, errno, NEED_NO_SQUASH);
     if (option_given(arguments, "--json"))
         print_json(json_pack("{s:b}", "ok", 1));
@@ -314,7 +315,17 @@ static int add_own(struct listing *l)
     return number == ENODATA ? 0 : number;
 }
 
-static void print_listing(struct listing *l)
+/* A user's or group's quota covers the volume, and is refused for a directory in it. */
+static const char *first_quota(const struct arguments *arguments, const struct quota_place *place)
+{
+    const bool of_directory =
+        !option_given(arguments, "--user") && !option_given(arguments, "--group");
+    const char *whole = place->volume.cell ? place->volume.id.name : place->volume.home;
+    return NEXT_COMMAND(arguments, .command = "quota set",
+                        .words = {of_directory || place->whole ? NULL : whole, "10G"});
+}
+
+static void print_listing(const struct arguments *arguments, struct listing *l)
 {
     struct store_error why;
     if (l->json) {
@@ -326,7 +337,7 @@ static void print_listing(struct listing *l)
     else if (quota_place_offers(l->place, &why) != OK)
         puts(why.text);
     else
-        printf("there are no quotas here. Set one with: pactfs quota set %s 10G\n", l->place->path);
+        printf("there are no quotas here. Set one with: %s\n", first_quota(arguments, l->place));
     if (l->counted < 100)
         printf("%u %% of the existing files are counted so far\n", l->counted);
     else if (l->counting)
@@ -352,7 +363,7 @@ static int show(const struct arguments *arguments, const struct quota_place *pla
     if (number && number != ENODATA)
         code = explain_errno(place, number, NEED_WHOLE_VOLUME);
     else
-        print_listing(&l);
+        print_listing(arguments, &l);
     quota_table_free(&l.table);
     inode_paths_free(&l.paths);
     json_decref(l.accounts);

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/next_command.h"
 #include "cli/cli.h"
 #include "core/contract/nearest.h"
 #include "io/history/history_file.h"
@@ -25,12 +26,14 @@ static void on_signal(int number)
     stopped = true;
 }
 
-static int choose_workload(const char *word, enum workload_kind *kind)
+static int choose_workload(const struct arguments *arguments, const char *word,
+                           enum workload_kind *kind)
 {
     const char *words[] = {"register", "list", "set", "counter", "bank", "tree", "locks", NULL};
     if (!word) {
-        complain("which workload? As in: pactfs record --workload list DIR; there are register, "
-                 "list, set, counter, bank, tree and locks");
+        complain("which workload? There are register, list, set, counter, bank, tree and locks. "
+                 "For example: %s",
+                 NEXT_COMMAND(arguments, .options = {{"--workload", "list"}}));
         return EXIT_USAGE;
     }
     if (workload_of_word(word, kind))
@@ -128,7 +131,7 @@ int command_record(const struct arguments *arguments)
     struct text why = {0};
     struct history *history;
     char made_by[128];
-    int code = choose_workload(option_value(arguments, "--workload"), &options.kind);
+    int code = choose_workload(arguments, option_value(arguments, "--workload"), &options.kind);
     if (code == EXIT_DONE)
         code = choose_numbers(arguments, &options);
     if (code != EXIT_DONE)
@@ -159,7 +162,7 @@ int command_record(const struct arguments *arguments)
 int command_record_client(const struct arguments *arguments)
 {
     enum workload_kind kind;
-    int code = choose_workload(arguments->words[0], &kind);
+    int code = choose_workload(arguments, arguments->words[0], &kind);
     return code == EXIT_DONE ? record_inside(kind, arguments->words + 1, arguments->word_count - 1)
                              : code;
 }

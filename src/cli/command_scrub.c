@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "admin/hint.h"
+#include "admin/next_command.h"
 #include "admin/progress.h"
 #include "admin/resolve.h"
 #include "cli/cell_status.h"
@@ -302,8 +303,8 @@ int command_scrub(const struct arguments *arguments)
                : ref.cell ? scrub_volume(ref.cell, volume_key(&ref.id), &report)
                           : scrub_home(ref.home, &report);
     if (report.unrepaired && !json)
-        say_hint("to list the files that cannot be read: pactfs scrub --files %s\n",
-                 word ? shell_word(word) : "");
+        printf("to list the files that cannot be read: %s\n",
+               NEXT_COMMAND(arguments, .options = {{"--files"}}));
     volume_ref_free(&ref);
     json_decref(report.problems);
     return code;

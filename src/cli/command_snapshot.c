@@ -13,6 +13,7 @@
 #include "admin/cell_client.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/next_command.h"
 #include "admin/own_grants.h"
 #include "admin/snapshot.h"
 #include "admin/wait.h"
@@ -330,7 +331,8 @@ int command_snapshot_set(const struct arguments *arguments)
     char dir[HOME_PATH_MAX];
     struct volume_ref ref;
     if (!value || (strcmp(value, "root") != 0 && strcmp(value, "anywhere") != 0)) {
-        complain("write it like this: pactfs snapshot set VOLUME --mkdir root|anywhere");
+        complain("--mkdir takes root or anywhere, as in: %s",
+                 NEXT_COMMAND(arguments, .options = {{"--mkdir", "root"}}));
         return EXIT_USAGE;
     }
     int code = volume_resolve(arguments, volume, RESOLVE_LOCAL, &ref);

@@ -11,6 +11,7 @@
 #include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/next_command.h"
 #include "admin/wait.h"
 #include "backup/backup.h"
 #include "cli/cli.h"
@@ -349,8 +350,10 @@ static json_t *not_switched(const struct standby_call *call, json_t *state)
                                    call->name, standby_in(state).text));
     return replace(state, refusal_new(ERR_UNREACHABLE,
                                       "A planned promotion needs the cell '%s' (%s). If that is "
-                                      "lost: pactfs standby promote %s --force",
-                                      standby_in(state).cell, standby_in(state).text, call->name));
+                                      "lost: %s",
+                                      standby_in(state).cell, standby_in(state).text,
+                                      NEXT_COMMAND(call->arguments, .options = {{"--force"}},
+                                                   .without = {"--yes"})));
 }
 
 /* The name of a replica in that state, in the plan of a rescue; or NULL. */

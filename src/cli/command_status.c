@@ -11,6 +11,7 @@
 
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/next_command.h"
 #include "admin/own_cells.h"
 #include "admin/resolve.h"
 #include "cli/cell_status.h"
@@ -241,13 +242,13 @@ static bool holds_contract(const char *path, const struct stat *st)
 }
 
 /* The volume is explained, but the word names a file too. */
-static void note_file(const char *word, const struct stat *st, const struct volume_ref *ref)
+static void note_file(const struct arguments *arguments, const char *word, const struct stat *st,
+                      const struct volume_ref *ref)
 {
     if (holds_contract(word, st))
-        fprintf(stderr,
-                "pactfs: this explains the %s. To explain the file as a contract: pactfs explain "
-                "--contract %s\n",
-                ref->by_path ? "mounted volume" : "volume of that name", shell_word(word));
+        fprintf(stderr, "pactfs: this explains the %s. To explain the file as a contract: %s\n",
+                ref->by_path ? "mounted volume" : "volume of that name",
+                NEXT_COMMAND(arguments, .words = {NO_WORD}, .options = {{"--contract", word}}));
 }
 
 int command_explain(const struct arguments *arguments)
@@ -274,7 +275,7 @@ int command_explain(const struct arguments *arguments)
     if (err != OK)
         return complain_error(&why, err);
     if (is_file)
-        note_file(word, &st, &ref);
+        note_file(arguments, word, &st, &ref);
     json_t *answer =
         ref.cell ? cell_explain(ref.cell, volume_key(&ref.id)) : explain_home(ref.home);
     volume_ref_free(&ref);

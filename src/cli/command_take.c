@@ -13,6 +13,7 @@
 #include "admin/confirm.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/next_command.h"
 #include "admin/resolve.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
@@ -263,18 +264,18 @@ static int may_remove(const struct arguments *arguments, const struct subject *s
         return history == HISTORY_KEPT || confirm_last_copy(arguments, subject) ? EXIT_DONE
                                                                                 : EXIT_FAILED;
     const char *obstacle = taken_obstacle(subject->home);
+    const char *discard = NEXT_COMMAND(arguments, .options = {{"--force"}});
     if (obstacle)
-        return complain("%s. To discard them: pactfs hoard delete --force %s", obstacle, name);
+        return complain("%s. To discard them: %s", obstacle, discard);
+    const char *mount = NEXT_COMMAND(arguments, .command = "mount", .words = {name, "DIR"});
     if (copy->left)
         return complain("the hoard of '%s' has %llu changes that the cell lacks. To keep them, "
-                        "mount it while the cell is reachable: pactfs mount %s DIR. To discard "
-                        "them: pactfs hoard delete --force %s",
-                        name, (unsigned long long)copy->left, name, name);
+                        "mount it while the cell is reachable: %s. To discard them: %s",
+                        name, (unsigned long long)copy->left, mount, discard);
     return complain(
         "the mount of '%s' ended offline or uncleanly, so its hoard may have changes that the "
-        "cell lacks. To keep them, mount it while the cell is reachable: pactfs mount "
-        "%s DIR. To discard them: pactfs hoard delete --force %s",
-        name, name, name);
+        "cell lacks. To keep them, mount it while the cell is reachable: %s. To discard them: %s",
+        name, mount, discard);
 }
 
 /* No process uses it. */
@@ -416,7 +417,8 @@ int command_hoard_delete(const struct arguments *arguments)
 {
     const bool dry = option_given(arguments, "--dry-run");
     if (dry && arguments->words[1]) {
-        complain("--dry-run is for deleting a whole hoard: pactfs hoard delete --dry-run VOLUME");
+        complain("--dry-run is for deleting a whole hoard: %s",
+                 NEXT_COMMAND(arguments, .words = {[1] = NO_WORD}));
         return EXIT_USAGE;
     }
     return with_subject(arguments, dry ? say_lost : arguments->words[1] ? drop : give_up);

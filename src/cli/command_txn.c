@@ -20,6 +20,7 @@
 #include <uv.h>
 
 #include "admin/mounts.h"
+#include "admin/next_command.h"
 #include "admin/resolve.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
@@ -385,7 +386,7 @@ int command_txn(const struct arguments *arguments)
     if (choose_numbers(arguments, &retry, &timeout_ms) != EXIT_DONE)
         return EXIT_USAGE;
     if (!arguments->rest || !arguments->rest[0]) {
-        complain("the command is missing, as in: pactfs txn %s -- COMMAND", arguments->words[0]);
+        complain("the command is missing, as in: %s", NEXT_COMMAND(arguments, .rest = "COMMAND"));
         return EXIT_USAGE;
     }
     if (getenv(TRANSACTION_VARIABLE))

@@ -279,7 +279,7 @@ static void print_created(const json_t *answer, const struct volume_wish *wish, 
     say_hint("\n"
              "  mount it:    pactfs mount %s%s DIR      # on any machine of the cell\n"
              "  guarantees:  pactfs explain %s\n",
-             mount_verb_for(wish->name), wish->name, wish->name);
+             hint_table()->is_verb("mount", wish->name) ? "create " : "", wish->name, wish->name);
 }
 
 static int refuse_name(const char *name)

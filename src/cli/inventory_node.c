@@ -8,6 +8,7 @@
 #include "admin/cell_client.h"
 #include "admin/confirm.h"
 #include "admin/dry_run.h"
+#include "admin/next_command.h"
 #include "admin/wait.h"
 #include "admin/waits.h"
 #include "cli/cli.h"
@@ -115,7 +116,8 @@ static int show(const struct arguments *arguments, const struct survey *survey)
     const struct cell_file *file = &survey->home->file;
     char own[16];
     if (!arguments->words[0] && !file->node) {
-        complain("this machine is a client; name a node: pactfs node show NODE");
+        complain("this machine is a client; name a node: %s",
+                 NEXT_COMMAND(arguments, .words = {"NODE"}));
         return EXIT_USAGE;
     }
     snprintf(own, sizeof own, "%u", file->node);

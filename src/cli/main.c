@@ -59,7 +59,7 @@ int main(int argc, char **argv)
         return txn_service_main(argv[1]);
     if (argc == 2 && strcmp(argv[0], RELAY_SERVICE_TITLE) == 0)
         return relay_service_main(argv[1]);
-    hint_begin(line_hinted_command, argv);
+    hint_begin(&line_hint_table, argv);
     if (argc > 0 && is_mount_helper(argv[0]))
         return mount_helper(argc, argv);
     if (argc < 2) {

@@ -11,6 +11,7 @@
 
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/next_command.h"
 #include "admin/resolve.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
@@ -310,8 +311,9 @@ static void warn_of_other_volumes(const struct keys *keys)
             charter_json_read(volume, record.bytes, &record.len) &&
             charter_decode(charter_bytes(&record), &other) == OK &&
             charter_was_owner(&keys->trusted.charter, charter_owner(&other)))
-            complain("warning: the old key still owns the volume '%s'. Run: pactfs key rotate %s",
-                     answer_text(volume, "name"), answer_text(volume, "name"));
+            complain("warning: the old key still owns the volume '%s'. Run: %s",
+                     answer_text(volume, "name"),
+                     NEXT_COMMAND(keys->arguments, .words = {answer_text(volume, "name")}));
     }
     json_decref(answer);
 }

@@ -14,6 +14,7 @@
 #include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/next_command.h"
 #include "admin/wait.h"
 #include "backup/backup.h"
 #include "cli/cli.h"
@@ -423,12 +424,14 @@ int volume_migrate(const struct arguments *arguments, const struct cell_home *ho
     bool to_cell = option_given(arguments, "--to"), cancels = option_given(arguments, "--cancel");
     bool nodes = arguments->words[1] || option_given(arguments, "--from");
     if ((to_cell && (nodes || cancels)) || (nodes && option_given(arguments, "--force"))) {
-        complain("a move to another cell takes no node, and no --cancel: pactfs volume move NAME "
-                 "--to CODE [--force]");
+        complain("a move to another cell takes no node, and no --cancel: %s",
+                 NEXT_COMMAND(arguments, .words = {[1] = NO_WORD}, .options = {{"--to", "CODE"}},
+                              .without = {"--from", "--cancel"}));
         return EXIT_USAGE;
     }
     if (arguments->words[1] && volume_is_code(arguments->words[1])) {
-        complain("a code comes after --to: pactfs volume move NAME --to CODE");
+        complain("a code comes after --to: %s",
+                 NEXT_COMMAND(arguments, .words = {[1] = NO_WORD}, .options = {{"--to", "CODE"}}));
         return EXIT_USAGE;
     }
     if (!record_name_sound(moving.name) || (!to_cell && (nodes || !cancels)))

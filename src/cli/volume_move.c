@@ -12,6 +12,7 @@
 #include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/next_command.h"
 #include "admin/volume_state.h"
 #include "admin/wait.h"
 #include "backup/backup.h"
@@ -61,6 +62,7 @@ void volume_move_progress(const json_t *json)
 /* --- watching --- */
 
 struct watch {
+    const struct arguments *arguments;
     const struct cell_home *home;
     const char *name, *uuid;
     const json_t *move; /* as it was recorded */
@@ -156,9 +158,9 @@ static int print_outcome(const struct watch *watch, const json_t *volume, bool c
     else if (!moved && !cancels && watch->blocked)
         err = err_say(&why, ERR_CONFLICT,
                       "The move was given up or cancelled while it waited for %.200s. %s The "
-                      "replicas of '%s' are on %s. To try again: pactfs volume move %s %s",
+                      "replicas of '%s' are on %s. To try again: %s",
                       answer_text(watch->blocked, "text"), answer_text(watch->blocked, "remedy"),
-                      watch->name, text_string(&where), watch->name, json_string_value(to));
+                      watch->name, text_string(&where), NEXT_COMMAND(watch->arguments));
     else if (!moved && !cancels)
         err = err_say(&why, ERR_CONFLICT,
                       "The move was cancelled, or given up because %s was lost or the volume's "
@@ -241,7 +243,8 @@ static int relocate(const struct arguments *arguments, const struct cell_home *h
                                   : "; old versions of files may not follow");
     if (!answer_ok(answer))
         return print_answer(answer);
-    struct watch watch = {.home = home,
+    struct watch watch = {.arguments = arguments,
+                          .home = home,
                           .name = answer_text(volume, "name"),
                           .uuid = answer_text(volume, "uuid"),
                           .move = json_object_get(answer, "move"),
@@ -434,11 +437,12 @@ int volume_move(const struct arguments *arguments, const struct cell_home *home)
     const char *name = arguments->words[0];
     bool cancels = option_given(arguments, "--cancel");
     if (cancels && (arguments->words[1] || option_given(arguments, "--from"))) {
-        complain("--cancel takes no node: pactfs volume move NAME --cancel");
+        complain("--cancel takes no node: %s",
+                 NEXT_COMMAND(arguments, .words = {[1] = NO_WORD}, .without = {"--from"}));
         return EXIT_USAGE;
     }
     if (!cancels && !arguments->words[1]) {
-        complain("the node is missing: pactfs volume move NAME NODE");
+        complain("the node is missing: %s", NEXT_COMMAND(arguments, .words = {[1] = "NODE"}));
         return EXIT_USAGE;
     }
     json_t *volume = cell_ask(home, cell_request("volume-show", "volume", name), CELL_ASK_MS);

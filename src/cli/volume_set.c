@@ -12,6 +12,7 @@
 #include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/next_command.h"
 #include "cli/cli.h"
 #include "cli/costs.h"
 #include "cli/labels.h"
@@ -59,8 +60,8 @@ static int refuse_preset(const struct change *c, const char *preset)
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         if (c->before.preset == PRESET_STRONG && strcasecmp(preset, keys[i][0]) == 0)
             return complain("'preset' can only be set at creation, but one key makes this volume "
-                            "the same as %s: pactfs volume set %s %s",
-                            keys[i][0], c->name, keys[i][1]);
+                            "the same as %s. Write %s in its place",
+                            keys[i][0], keys[i][1]);
     return complain("'preset' can only be set at creation; change single keys (pactfs contract "
                     "list), or create a volume with preset = %s and copy the files",
                     preset);
@@ -172,14 +173,18 @@ static bool confirm(const struct change *c, json_t *request)
 static void print_minimum(const struct change *c)
 {
     const uint32_t usual = contract_default_least(c->after.replicas);
+    char usual_key[32];
+    (void)snprintf(usual_key, sizeof usual_key, "min-replicas=%u", usual);
     if (c->after.replicas <= c->before.replicas || !advice_may_be_single(&c->before))
         return;
     if (c->after.least > c->before.replicas)
         printf("min-replicas becomes %u when so many replicas are current\n", c->after.least);
     else if (c->after.least < usual && !value_among(c->arguments->words + 1, "min-replicas"))
-        say_hint("min-replicas stays %u. To have the default for %u replicas, once they are "
-                 "current: pactfs volume set %s min-replicas=%u\n",
-                 c->after.least, c->after.replicas, c->name, usual);
+        printf("min-replicas stays %u. To have the default for %u replicas, once they are current: "
+               "%s\n",
+               c->after.least, c->after.replicas,
+               NEXT_COMMAND(c->arguments, .words = {NULL, usual_key, NO_WORD},
+                            .without = {"--on", "--path", "--yes"}));
 }
 
 static void add_lagging(const struct change *c, json_t *answer)
@@ -316,8 +321,8 @@ int volume_set(const struct arguments *arguments, const struct cell_home *home)
 {
     const char *path = option_value(arguments, "--path");
     if (arguments->word_count == 1 && !option_given(arguments, "--on") && !path) {
-        complain("something is missing: pactfs volume set VOLUME KEY=VALUE..., or --on NODES, or "
-                 "--path PATH");
+        complain("something is missing; give --on NODES, --path PATH, or keys to change: %s",
+                 NEXT_COMMAND(arguments, .words = {[1] = "KEY=VALUE"}));
         return EXIT_USAGE;
     }
     json_auto_t *volume =

@@ -142,6 +142,7 @@ static int run_on_volume(const struct verb *row, const struct arguments *argumen
     if (code != EXIT_DONE)
         return code;
     resolved.words[0] = volume_key(&ref.id);
+    resolved.typed = arguments;
     code = row->on_volume(&resolved, ref.cell);
     volume_ref_free(&ref);
     return code;
@@ -183,11 +184,6 @@ int run_command(const struct arguments *outer, const char *home, const char *con
 
 /* --- Hints --- */
 
-const char *mount_verb_for(const char *name)
-{
-    return verb_named(noun_named("mount"), name) ? "create " : "";
-}
-
 /* A hint names the home if any verb of its noun needs it. */
 static enum home_use home_use_of(const struct noun *noun)
 {
@@ -197,17 +193,31 @@ static enum home_use home_use_of(const struct noun *noun)
     return HOME_NOT_NEEDED;
 }
 
-const struct command *line_hinted_command(const char *name)
+static const char *home_option(const char *word)
 {
-    static const struct option with_home[] = {{.name = "--home"}, {.name = NULL}};
-    static const struct option with_dir[] = {{.name = "--dir"}, {.name = NULL}};
-    static const struct option with_none[] = {{.name = NULL}};
-    static struct command command;
-    const struct verb *plain = plain_named(name);
-    const struct noun *noun = noun_named(name);
-    if (!plain && !noun)
-        return NULL;
-    enum home_use use = plain ? plain->home : home_use_of(noun);
-    command.options = use == HOME_AS_OPTION ? with_home : use == HOME_AS_DIR ? with_dir : with_none;
-    return &command;
+    const struct verb *plain = plain_named(word);
+    const struct noun *noun = noun_named(word);
+    const enum home_use use = plain ? plain->home : noun ? home_use_of(noun) : HOME_NOT_NEEDED;
+    return use == HOME_AS_OPTION ? "--home" : use == HOME_AS_DIR ? "--dir" : NULL;
 }
+
+static bool takes(const char *command, const char *option)
+{
+    char first[SPELLING_MAX];
+    struct syntax syntax;
+    const char *second = strchr(command, ' ');
+    snprintf(first, sizeof first, "%.*s", first_name(command), command);
+    const struct noun *noun = second ? noun_named(first) : NULL;
+    const struct verb *verb = noun ? verb_named(noun, second + 1) : plain_named(command);
+    INVARIANT(verb);
+    syntax_of_verb(noun, verb, &syntax);
+    return syntax_option(&syntax, option) != NULL;
+}
+
+static bool is_verb(const char *command, const char *word)
+{
+    const struct noun *noun = noun_named(command);
+    return noun && verb_named(noun, word);
+}
+
+const struct hint_table line_hint_table = {home_option, takes, is_verb};

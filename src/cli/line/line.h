@@ -11,6 +11,7 @@
 #ifndef PACTFS_CLI_LINE_LINE_H
 #define PACTFS_CLI_LINE_LINE_H
 
+#include "admin/hint.h"
 #include "cli/line/syntax.h"
 
 /* It points into itself and into the words, so it cannot be copied. */
@@ -29,9 +30,7 @@ int line_parse(char **argv, struct line *line);
 bool line_wants_json(const struct line *line);
 /* Runs the function of a parsed line, and returns its exit code. `program`: as it was called. */
 int line_run(struct line *line, const char *program);
-/* For admin/hint.h: the options that the function behind a first word reads. Valid until the next
- * call. */
-const struct command *line_hinted_command(const char *name);
+extern const struct hint_table line_hint_table;
 
 /* help.c. Both NULL: the overview. */
 void print_help(const struct noun *noun, const struct verb *verb);

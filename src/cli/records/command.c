@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "admin/dry_run.h"
+#include "admin/next_command.h"
 #include "cli/records/private.h"
 #include "core/base/text.h"
 
@@ -38,7 +39,9 @@ int records_put(const struct arguments *arguments)
     struct records file;
     struct text value = {0};
     if (!word != option_given(arguments, "--stdin")) {
-        complain("give either a value or --stdin: pactfs records put FILE KEY VALUE");
+        complain("give either a value or --stdin: %s",
+                 NEXT_COMMAND(arguments, .words = {[2] = word ? NULL : "VALUE"},
+                              .without = {"--stdin"}));
         return EXIT_USAGE;
     }
     if (!records_is_text(bytes_from(key)))

@@ -9,6 +9,7 @@
 #include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/next_command.h"
 #include "cli/cli.h"
 #include "cli/labels.h"
 #include "cli/run/run.h"
@@ -320,8 +321,8 @@ int command_job_list(const struct arguments *arguments)
 int command_job_log(const struct arguments *arguments)
 {
     if (option_given(arguments, "--follow") && option_given(arguments, "--json")) {
-        complain(
-            "--follow prints text. For JSON at the end, use: pactfs job wait QUEUE JOB --json");
+        complain("--follow prints text. For JSON at the end, use: %s",
+                 NEXT_COMMAND(arguments, .command = "job wait", .options = {{"--json"}}));
         return EXIT_USAGE;
     }
     return with_job(arguments, print_log);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "admin/hint.h"
+#include "admin/next_command.h"
 #include "cli/cli.h"
 #include "cli/run/run.h"
 #include "core/base/assert.h"
@@ -270,7 +271,8 @@ int command_run(const struct arguments *arguments)
     struct fields job = {0};
     char id[JOB_ID_LEN + 1];
     if (!arguments->rest || !arguments->rest[0] || arguments->word_count != 1) {
-        complain("the command comes after two dashes: pactfs run QUEUE -- COMMAND");
+        complain("the command comes after two dashes: %s",
+                 NEXT_COMMAND(arguments, .words = {[1] = NO_WORD}, .rest = "COMMAND"));
         return EXIT_USAGE;
     }
     int code = queue_open(&queue, arguments->words[0], QUEUE_SUBMIT);

@@ -151,6 +151,8 @@ enum err node_mount(struct node *node, const struct order *order, struct store_e
                                     .ctx = node};
     enum err err = mount_open(node->env, node->agent, &options, &node->mount, error);
     node->others = err == OK && others;
+    (void)snprintf(node->mount_flags, sizeof node->mount_flags, "%s",
+                   options.flags ? options.flags : "");
     node->while_mounted = err == OK && order->ends;
     if (node->while_mounted)
         setsid(); /* before, it was in the group of whoever mounts (admin/start.c) */
