@@ -70,6 +70,7 @@ struct group_ops {
     /* Nanoseconds to add to a timeout before a client is taken for dead: this process has stalled,
      * or processes often do. NULL: none. */
     uint64_t (*grace)(const struct group *group);
+    /* These two end the term at the next tick. Their callers still use sessions and calls. */
     void (*broke)(struct group *group, enum err err); /* the store failed */
     void (*resign)(struct group *group);              /* another replica shall lead */
 };

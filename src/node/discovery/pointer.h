@@ -25,7 +25,7 @@ void pointer_volume(const struct ring_location *pointer, const char *asked,
 void pointer_subject(struct signer *signer, const char *volume, uint8_t out[16]);
 
 /* This machine's home in the cell that the pointer names, with that cell's authority. `usual`, the
- * home that has led there, is preferred. NOENT, CERTIFICATE: with a sentence that says what to do. */
+ * home that has led there, is preferred. NOENT, CERTIFICATE: with the way out. */
 enum err pointer_home(const struct ring_location *pointer, const char *usual,
                       char out[HOME_PATH_MAX], struct store_error *error);
 

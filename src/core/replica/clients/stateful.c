@@ -208,13 +208,12 @@ static void renew(struct clients *c, uint32_t from, const struct message *m)
         removed_names_renewed(c, session, &m->renew.behind);
         write_back_heard(c, session, m);
         session = session_find(c, m->session); /* that may have ended it */
-        if (session) {
-            answer.terms.pause_ns = resting_renewed(c, session, m->renew.pause_ns);
-            bound_tell(c, session, &answer);
-        } else {
-            answer = session_answer(c, m, m->session);
-            answer.err = ERR_SESSION;
+        if (!session) {
+            clients_moved(c, from, m); /* it renews again, and is told then */
+            return;
         }
+        answer.terms.pause_ns = resting_renewed(c, session, m->renew.pause_ns);
+        bound_tell(c, session, &answer);
     }
     send_message(c->group, from, &answer);
 }

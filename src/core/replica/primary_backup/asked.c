@@ -104,7 +104,9 @@ static void store_broke(struct group *group, enum err err)
 
 static void give_up(struct group *group)
 {
-    resign(of(group));
+    struct primary *p = of(group);
+    if (is_primary(p))
+        as_primary(p)->resigns = true;
 }
 
 const struct group_ops primary_group = {

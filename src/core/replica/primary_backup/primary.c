@@ -219,6 +219,8 @@ static void tick(struct env_timer *timer)
     p->env->ops->timer_start(p->env, &p->tick, p->timing.heartbeat / 4);
     note_pause(p);
     broke(p, store_failure(p->store));
+    if (is_primary(p) && as_primary(p)->resigns)
+        resign(p);
     p->agreement->tick(p);
     outbid_tick(p);
     fence_keep(p);

@@ -29,6 +29,7 @@ struct term {
     uint64_t began, next_heartbeat;
     struct log_pos inherited;             /* the end of the log when the term began */
     bool settled;                         /* L4: that record is committed */
+    bool resigns;                         /* at the next tick: group_ops.resign */
     struct progress followers[PEERS_MAX]; /* in the order of primary.peers */
 };
 
