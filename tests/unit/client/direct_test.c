@@ -34,7 +34,8 @@ static struct script {
     struct arena arena, out; /* lasts for the test; of the message that is sent */
     struct held calls[HELD_MOST], requests[HELD_MOST]; /* to chunk servers; to the primary */
     uint32_t call_count, request_count, loans, reports, searches;
-    bool silent; /* the primary */
+    const struct chunk_copy *lent; /* two */
+    bool silent;                   /* the primary */
     struct ask asks[3];
     uint8_t data[BYTES], got[BYTES];
 } script, *const s = &script;
@@ -54,7 +55,7 @@ static void lend(const struct held *to)
                 &(struct chunk_packet){.op = CHUNK_LEND,
                                        .name.chunk = ++s->loans,
                                        .capacity = 16 * PAGES,
-                                       .chain = copies,
+                                       .chain = s->lent,
                                        .chain_count = 2});
 }
 
@@ -89,7 +90,7 @@ static bool takes(struct manager *node, const struct message *message)
 static int set_up(void **state)
 {
     (void)state;
-    *s = (struct script){.all = managers_new(1, 3)};
+    *s = (struct script){.all = managers_new(1, 3), .lent = copies};
     arena_init(&s->arena);
     arena_init(&s->out);
     for (size_t i = 0; i < BYTES; i++)
@@ -367,6 +368,17 @@ static void only_remote_copies_share_a_read(void **state)
     assert_int_equal(s->call_count, 1 + 4);
 }
 
+static void the_primary_ends_the_chain(void **state)
+{
+    static const struct chunk_copy with_primary[] = {{.id = 1, .node = PRIMARY},
+                                                     {.id = 1, .node = 3}};
+    (void)state;
+    s->lent = with_primary;
+    write_at(0);
+    assert_int_equal(s->calls[0].node, 3);
+    assert_int_equal(s->calls[0].packet.chain[0].node, PRIMARY);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(int argc, char **argv)
@@ -375,6 +387,7 @@ int main(int argc, char **argv)
         TEST(a_reference_waits_for_the_pages_before_it),
         TEST(a_large_write_goes_in_pieces_and_waits_for_all),
         TEST(busy_chunk_servers_do_not_hide_a_silent_primary),
+        TEST(the_primary_ends_the_chain),
         TEST(a_small_file_goes_to_the_log),
         TEST(a_failed_append_ends_its_chunk),
         TEST(a_missing_copy_gives_another),

@@ -298,11 +298,14 @@ static void append(struct direct *d, struct direct_write *write, struct stream *
 
 static uint32_t rank_of(const struct direct *d, const struct chunk_copy *copy)
 {
-    return copy->node == d->remote->options.near ? 0 : copy->node;
+    if (copy->node == d->remote->options.near)
+        return 0;
+    return copy->node == locate_primary(d->remote) ? UINT32_MAX : copy->node;
 }
 
 /* A copy on this machine comes first: the data then leaves the machine once. The others follow by
- * their nodes' numbers. Chains that cross in both directions would take turns at the links. */
+ * their nodes' numbers. Chains that cross in both directions would take turns at the links. The
+ * primary comes last and forwards nothing, because its link also carries the log. */
 static void order_chain(struct stream *stream, const struct chunk_copy *copies)
 {
     const struct direct *d = stream->direct;
