@@ -465,6 +465,15 @@ static struct fetch *free_fetch(struct ahead *ahead, uint32_t window)
     return NULL;
 }
 
+/* For the files that follow. It is taken from the other end, where read_on looks last. */
+static struct fetch *spare_fetch(struct ahead *ahead)
+{
+    for (uint32_t i = FETCHES; i-- > 0;)
+        if (!ahead->fetches[i].busy)
+            return &ahead->fetches[i];
+    return NULL;
+}
+
 void ahead_renew(struct ahead *ahead, uint64_t ino)
 {
     struct fetch *fetch = free_fetch(ahead, 1);
@@ -497,7 +506,7 @@ uint64_t ahead_prefetch(struct ahead *ahead, const struct planned_file *file, ui
         const uint64_t rest = file->size - index * PIECE;
         const uint32_t length = rest < PIECE ? (uint32_t)rest : PIECE;
         if (!has_or_awaits(ahead, file->ino, index)) {
-            struct fetch *fetch = free_fetch(ahead, FETCHES);
+            struct fetch *fetch = spare_fetch(ahead);
             if (!fetch)
                 return 0;
             start(ahead, fetch, (struct piece){.ino = file->ino, .index = index, .length = length});
