@@ -5,6 +5,7 @@
 What a user would notice: unpacking a tree, walking it, reading it, removing it, saving files safely, streaming, random I/O.
 """
 import argparse
+import mmap
 import os
 import random
 import shutil
@@ -33,6 +34,13 @@ def forget():
     os.sync()
     with open('/proc/sys/vm/drop_caches', 'w', encoding='ascii') as file:
         file.write('3')
+
+
+def back_free_memory(size):
+    """A virtual machine gives free pages back to its host within seconds, and their next use then costs four times as much. Used and freed
+    just before a workload, `size` bytes are still backed, as all memory of a real machine is."""
+    with mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | mmap.MAP_POPULATE):
+        pass
 
 
 def show(name, value, unit):

@@ -17,6 +17,7 @@ import figures
 import systems
 
 MIB, STREAMS, MOUNTS = 1 << 20, 16, 4
+MEMORY_PER_BYTE = 4  # three replicas and a client's cache
 PHOTO_BYTES = (300_000, 3_000_000)
 Command = Sequence[object]
 
@@ -26,6 +27,7 @@ def measure(name: str, size: int, *commands: Command) -> None:
     figures.forget()
     for tool in ('sh', 'dd', 'cp', 'cat', 'tar', 'sync'):  # so that they are not read from the disk meanwhile
         subprocess.run([tool, '--version'], stdin=subprocess.DEVNULL, capture_output=True, check=False)
+    figures.back_free_memory(MEMORY_PER_BYTE * size)
     worked, began = figures.processor_seconds(), time.monotonic()
     running = [subprocess.Popen([str(word) for word in command], stdout=subprocess.DEVNULL) for command in commands]
     if any([process.wait() for process in running]):

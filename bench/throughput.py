@@ -178,7 +178,8 @@ def large_files(options: argparse.Namespace) -> list[str]:
     rows = {name: f'{label}, MB/s' for name, label in LARGE_FILES.items()}
     rows |= {f'{name}_cpu': f'{label}, processor seconds/GB' for name, label in LARGE_FILES.items()}
     return [f'`bench/large_files.py`; {rounds(options)}. Each workload moves {large} MiB, and writes include their `fsync`.\n'
-            'The photos have 0.3 to 3 MB. The 16 streams use four mounts. On the disk:',
+            'The photos have 0.3 to 3 MB. The 16 streams use four mounts. This virtual machine returns free memory to its host, and a page\n'
+            'then costs four times as much at its next use. So the memory for each workload is used once just before it. On the disk:',
             table(measure(options, 'large', commands), rows, COMPARED), 'On tmpfs, where only the software counts:',
             table(measure(options, 'large-tmpfs', commands, data=Path('/dev/shm')), rows, COMPARED)]
 
