@@ -38,6 +38,8 @@ struct source_inode {
 struct level {
     int source, destination;
     uint64_t *bytes; /* of the check */
+    const struct rollback_viewer *viewer;
+    bool is_closed; /* for the preview: the caller cannot change the destination's names */
 };
 
 typedef bool visit_name(struct rollback *r, const struct level *level, const char *name);
@@ -127,12 +129,27 @@ static bool read_names(int dir, struct text *names)
     return number == 0;
 }
 
+/* Is the directory that is being visited one of those that lead to r->only? */
+static bool is_on_the_way(const struct rollback *r)
+{
+    return r->only && r->path.len < strlen(r->only);
+}
+
+static bool names_to_visit(const struct rollback *r, int dir, struct text *names)
+{
+    if (!is_on_the_way(r))
+        return read_names(dir, names);
+    const char *next = r->only + r->path.len + 1;
+    text_add(names, "%.*s%c", (int)strcspn(next, "/"), next, 0);
+    return true;
+}
+
 static bool each_name(struct rollback *r, int dir, const struct level *level, visit_name *visit)
 {
     struct text names = {0};
     size_t len = r->path.len;
     errno = ENAMETOOLONG;
-    bool good = (len < PATH_LENGTH_MAX && read_names(dir, &names)) || fail(r);
+    bool good = (len < PATH_LENGTH_MAX && names_to_visit(r, dir, &names)) || fail(r);
     for (size_t at = 0; good && at < names.len; at += strlen(names.data + at) + 1) {
         text_add(&r->path, "/%s", names.data + at);
         errno = EINTR;
@@ -214,6 +231,19 @@ static void note_ids_above(struct rollback *r, struct entry_at source, struct en
     inode_release(&above);
 }
 
+/* RB6. A new directory may inherit a group of which the caller is no member. */
+static bool can_own(struct rollback *r, const struct stat *then)
+{
+    struct stat above;
+    const bool inherits =
+        fstat(r->top.dir, &above) == 0 && (above.st_mode & S_ISGID) && above.st_gid == then->st_gid;
+    r->foreign_parent =
+        geteuid() != 0 && (then->st_uid != geteuid() ||
+                           !(inherits || then->st_gid == getegid() || group_member(then->st_gid)));
+    errno = EPERM;
+    return !r->foreign_parent;
+}
+
 static bool check_source(struct rollback *r, const struct level *level, const char *name)
 {
     struct held_inode then;
@@ -228,7 +258,8 @@ static bool check_source(struct rollback *r, const struct level *level, const ch
     }
     const struct level inner = {.source = then.fd, .bytes = level->bytes};
     bool good = S_ISDIR(then.st.st_mode)
-                    ? each_name(r, then.fd, &inner, check_source)
+                    ? (!is_on_the_way(r) || can_own(r, &then.st)) &&
+                          each_name(r, then.fd, &inner, check_source)
                     : !S_ISREG(then.st.st_mode) || geteuid() == 0 || access(then.path, R_OK) == 0;
     inode_release(&then);
     return good;
@@ -267,13 +298,26 @@ static bool check_space(struct rollback *r, struct entry_at destination, uint64_
     return r->lacking == 0;
 }
 
+static bool can_change_names(int dir)
+{
+    return faccessat(dir, ".", W_OK | X_OK, AT_EACCESS) == 0;
+}
+
+static bool check_creatable(struct entry_at destination)
+{
+    struct stat st;
+    return fstatat(destination.dir, destination.name, &st, AT_SYMLINK_NOFOLLOW) == 0 ||
+           can_change_names(destination.dir);
+}
+
 bool rollback_check(struct rollback *r, struct entry_at source, struct entry_at destination)
 {
     uint64_t then = 0, now = 0;
     begin(r, destination);
     sync_mount(destination.dir); /* sizes and holes are known when cached writes have arrived */
     note_ids_above(r, source, destination);
-    return (check_destination(r, &(struct level){.destination = destination.dir, .bytes = &now},
+    return (check_creatable(destination) &&
+            check_destination(r, &(struct level){.destination = destination.dir, .bytes = &now},
                               destination.name) &&
             check_source(r, &(struct level){.source = source.dir, .bytes = &then}, source.name) &&
             (then <= now || check_space(r, destination, then - now))) ||
@@ -499,7 +543,12 @@ static bool finish_directory(struct rollback *r, const struct held_inode *then,
                              struct held_inode *now)
 {
     r->new_directories += id_of(&now->st) != id_of(&then->st);
-    return volume_fstat(now->fd, &now->st) == 0 && inode_copy_metadata(r, then, now);
+    if (volume_fstat(now->fd, &now->st) != 0 || !inode_copy_metadata(r, then, now))
+        return false;
+    r->foreign_parent = is_on_the_way(r) && (now->st.st_uid != then->st.st_uid ||
+                                             now->st.st_gid != then->st.st_gid); /* RB6 */
+    errno = EPERM;
+    return !r->foreign_parent;
 }
 
 static bool make_directory(struct rollback *r, struct entry_at at, struct held_inode *now)
@@ -561,6 +610,78 @@ static bool restore_name(struct rollback *r, const struct level *level, const ch
     return good;
 }
 
+/* --- the preview --- */
+
+static bool preview_name(struct rollback *r, const struct level *level, const char *name);
+
+static bool is_callers(const struct held_inode *inode)
+{
+    return geteuid() == 0 || inode->st.st_uid == geteuid();
+}
+
+static bool check_addition(struct rollback *, const struct level *level, const char *name)
+{
+    struct stat st;
+    const bool exists = fstatat(level->destination, name, &st, AT_SYMLINK_NOFOLLOW) == 0;
+    errno = EACCES;
+    return exists;
+}
+
+/* `source` -1: all in it is removed. */
+static bool preview_directory(struct rollback *r, const struct level *level, int source,
+                              const struct held_inode *now)
+{
+    const struct level inner = {.source = source,
+                                .destination = now->fd,
+                                .viewer = level->viewer,
+                                .is_closed = !is_callers(now) && !can_change_names(now->fd)};
+    return each_name(r, now->fd, &inner, preview_name) &&
+           (!inner.is_closed || source < 0 || each_name(r, source, &inner, check_addition));
+}
+
+/* `then` may be missing. It compares as the run does: by contents, not by size and time. */
+static bool preview_inode(struct rollback *r, const struct level *level,
+                          const struct held_inode *then, const struct held_inode *now)
+{
+    const bool same_type = then->fd >= 0 && !((then->st.st_mode ^ now->st.st_mode) & S_IFMT);
+    const bool is_dir = S_ISDIR(now->st.st_mode);
+    const bool same = same_type && inode_same_metadata(r, then, now) &&
+                      (is_dir || inode_same_contents(r, then, now));
+    const bool in_place =
+        same_type && (is_dir || (is_callers(now) && may_overwrite(&then->st, &now->st)));
+    errno = EACCES;
+    if (!same && !in_place && level->is_closed)
+        return false;
+    if (!same)
+        level->viewer->each(level->viewer->ctx, text_string(&r->path), then->fd >= 0);
+    return !is_dir || preview_directory(r, level, same_type ? then->fd : -1, now);
+}
+
+static bool preview_entry(struct rollback *r, const struct level *level, struct entry_at source,
+                          struct entry_at destination)
+{
+    struct held_inode then = {.fd = -1}, now = {.fd = -1};
+    const bool good = (source.dir < 0 || open_source(source, &then) || errno == ENOENT) &&
+                      open_destination(r, destination, &now) &&
+                      (now.fd < 0 || preview_inode(r, level, &then, &now));
+    inode_release(&then);
+    inode_release(&now);
+    return good;
+}
+
+static bool preview_name(struct rollback *r, const struct level *level, const char *name)
+{
+    return preview_entry(r, level, (struct entry_at){level->source, name},
+                         (struct entry_at){level->destination, name});
+}
+
+bool rollback_preview(struct rollback *r, struct entry_at source, struct entry_at destination,
+                      const struct rollback_viewer *viewer)
+{
+    const struct level top = {.viewer = viewer, .is_closed = !can_change_names(destination.dir)};
+    return preview_entry(r, &top, source, destination) || fail(r);
+}
+
 /* --- the whole tree --- */
 
 /* Without a hold directory, as under an exhausted quota, renamed inodes are copied. */
@@ -591,7 +712,7 @@ static bool restore_tree(struct rollback *r, const struct held_inode *then, stru
         open_hold(r, now);
     else if (!make_directory(r, at, now))
         return false;
-    bool done = prune_directory(r, then, now) && fill_directory(r, then, now);
+    bool done = (r->only || prune_directory(r, then, now)) && fill_directory(r, then, now);
     return close_hold(r, now, done) && finish_directory(r, then, now);
 }
 
@@ -614,6 +735,7 @@ bool rollback_remove(struct rollback *r, struct entry_at tree)
     const volatile sig_atomic_t *stop = r->stop;
     begin(r, tree);
     r->stop = &never;
+    r->only = NULL;
     bool good = discard_at(r, tree) || fail(r);
     r->stop = stop;
     return good;

@@ -15,6 +15,8 @@
  *   RB4  A run that was interrupted is completed by another one with the same arguments.
  *   RB5  The check fails if another program has locked a file of the destination. A file is locked
  *        while it is overwritten.
+ *   RB6  A directory on the way to `only` gets its owner and group, or the run fails. With others,
+ *        its mode and ACL would admit other users than before.
  */
 #ifndef PACTFS_BACKUP_ROLLBACK_H
 #define PACTFS_BACKUP_ROLLBACK_H
@@ -37,10 +39,13 @@ enum rollback_sharing {
     SHARING_REFUSED, /* it would be, but for a transaction: the first such file ends the run */
 };
 
-/* Zero, but for `stop` and `sharing`. */
+/* Zero, but for the first three members. */
 struct rollback {
     const volatile sig_atomic_t *stop; /* not 0: the work ends with EINTR */
     enum rollback_sharing sharing;
+    /* For a destination that does not exist: only this path below it ("/a/b") is restored, with the
+     * directories that lead to it. NULL: all. */
+    const char *only;
     /* out */
     int error;                /* errno; EXDEV: something is mounted there; EWOULDBLOCK: RB5 */
     struct text failed;       /* where it failed, below the destination: "" or "/a/b" */
@@ -48,6 +53,7 @@ struct rollback {
     uint64_t not_chowned;     /* inodes whose owner the caller could not set */
     uint64_t attributes_lost; /* extended attributes that the caller could not set or remove */
     uint64_t new_directories; /* that are other inodes than in the source, so without its quota */
+    bool foreign_parent;      /* a directory on the way to `only` cannot get its owner or group */
     bool must_share;          /* SHARING_REFUSED has ended the run */
     bool other_ids;           /* rollback_check met ACLs or others' IDs; never for root */
     /* private */
@@ -63,8 +69,17 @@ struct rollback {
 /* All return false on failure, with `error` and `failed` set. */
 
 /* Changes nothing. Checks that the source is readable, that nothing is mounted or locked in the
- * destination, and that the result fits. */
+ * destination, that a new destination can be created, and that the result fits. */
 bool rollback_check(struct rollback *r, struct entry_at source, struct entry_at destination);
+/* After it, and changes nothing either. Calls each(ctx, path, stays) for the names of the
+ * destination that rollback_run would remove or change, with paths as in `failed`. Fails where the
+ * caller lacks the permission for that. */
+struct rollback_viewer {
+    void (*each)(void *ctx, const char *path, bool stays);
+    void *ctx;
+};
+bool rollback_preview(struct rollback *r, struct entry_at source, struct entry_at destination,
+                      const struct rollback_viewer *viewer);
 /* Creates the destination, or changes it in place. Returns after the changes are durable. */
 bool rollback_run(struct rollback *r, struct entry_at source, struct entry_at destination);
 /* Removes a tree, also after `stop`. */

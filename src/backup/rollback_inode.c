@@ -158,11 +158,22 @@ static bool match(const struct pair *p)
     return true;
 }
 
+static bool same_target(const struct held_inode *source, const struct held_inode *link)
+{
+    char then[PATH_MAX], now[PATH_MAX];
+    const ssize_t len = readlinkat(source->fd, "", then, sizeof then);
+    return len >= 0 && readlinkat(link->fd, "", now, sizeof now) == len &&
+           memcmp(then, now, (size_t)len) == 0;
+}
+
 bool inode_same_contents(struct rollback *r, const struct held_inode *source,
                          const struct held_inode *file)
 {
     if (source->st.st_size != file->st.st_size)
         return false;
+    if (!S_ISREG(source->st.st_mode))
+        return S_ISLNK(source->st.st_mode) ? same_target(source, file)
+                                           : source->st.st_rdev == file->st.st_rdev;
     struct pair p = {.r = r,
                      .from = open(source->path, O_RDONLY | O_CLOEXEC),
                      .to = open(file->path, O_RDONLY | O_CLOEXEC),
@@ -241,6 +252,31 @@ static bool copy_attributes(struct rollback *r, const struct held_inode *source,
             return false;
     }
     return len >= 0;
+}
+
+static bool same_attributes(struct rollback *r, const struct held_inode *source,
+                            const struct held_inode *inode)
+{
+    char *names = (char *)r->buffer, *then = names + XATTR_LIST_MAX, *now = then + XATTR_SIZE_MAX;
+    const ssize_t other = list_attributes(inode, names), len = list_attributes(source, names);
+    for (const char *name = names; name - names < len; name += strlen(name) + 1) {
+        const ssize_t size = getxattr(source->path, name, then, XATTR_SIZE_MAX);
+        if (size < 0 || getxattr(inode->path, name, now, XATTR_SIZE_MAX) != size ||
+            memcmp(then, now, (size_t)size) != 0)
+            return false;
+    }
+    return len >= 0 && len == other;
+}
+
+bool inode_same_metadata(struct rollback *r, const struct held_inode *source,
+                         const struct held_inode *inode)
+{
+    const struct stat *then = &source->st, *now = &inode->st;
+    return then->st_mode == now->st_mode && then->st_uid == now->st_uid &&
+           then->st_gid == now->st_gid &&
+           (S_ISDIR(then->st_mode) || (then->st_mtim.tv_sec == now->st_mtim.tv_sec &&
+                                       then->st_mtim.tv_nsec == now->st_mtim.tv_nsec)) &&
+           same_attributes(r, source, inode);
 }
 
 bool inode_copy_metadata(struct rollback *r, const struct held_inode *source,

@@ -31,9 +31,12 @@ bool inode_check_unlocked(const struct held_inode *file);
 bool inode_overwrite(struct rollback *r, const struct held_inode *source,
                      const struct held_inode *file);
 
-/* False also when one of them cannot be read. */
+/* Of two files of one type. False also when one of them cannot be read. */
 bool inode_same_contents(struct rollback *r, const struct held_inode *source,
                          const struct held_inode *file);
+/* Would inode_copy_metadata change nothing? The time of a directory does not count. */
+bool inode_same_metadata(struct rollback *r, const struct held_inode *source,
+                         const struct held_inode *inode);
 /* Writes the blocks that differ and punches the source's holes. Closes `fd`. */
 bool inode_copy_contents(struct rollback *r, const struct held_inode *source, int fd);
 /* Owner, extended attributes, mode and times, as far as they differ. */

@@ -8,7 +8,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <fts.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -43,7 +42,8 @@
 struct restoring {
     const char *at;              /* as it was given */
     char exact[FS_NAME_MAX + 1]; /* the same, in a form that means it later too */
-    char path[HOME_PATH_MAX];    /* what is to come back */
+    char path[HOME_PATH_MAX];    /* what is to come back, or its topmost missing parent */
+    char below[HOME_PATH_MAX];   /* from such a parent to it: "/a/b"; or "" */
     char from[PLACE_MAX];        /* where it is as it was */
     char draft[PLACE_MAX];       /* the copy, beside `path`, while it is made */
     char beside[PLACE_MAX];      /* what it is called when `path` is taken */
@@ -199,6 +199,10 @@ static int say_failure(const struct restoring *r, const char *outcome)
         return complain("%s%s is locked by a program on this or another machine. Stop that program "
                         "first, or restore a copy without --overwrite. %s",
                         r->path, below, outcome);
+    if (rollback->foreign_parent)
+        return complain("%s%s was removed too, and you cannot give it its former owner and group. "
+                        "Ask its owner or root, or create the directories above %s%s yourself. %s",
+                        r->path, below, r->path, r->below, outcome);
     if (rollback->lacking)
         return complain("%s needs %s more than the quota or the volume has free. %s", r->path,
                         print_bytes(rollback->lacking, size, sizeof size), outcome);
@@ -344,8 +348,13 @@ static int say_both_there(const struct restoring *r)
 static int name_copy(const struct restoring *r, struct entry_at draft)
 {
     if (renameat2(draft.dir, draft.name, draft.dir, r->destination.name, RENAME_NOREPLACE) == 0) {
-        printf("restored %s\n", r->path);
+        printf("restored %s%s\n", r->path, r->below);
+        if (r->below[0])
+            printf("its parents from %s on were restored too, without their other files\n",
+                   r->path);
         say_quotas(r);
+    } else if (errno == EEXIST && r->below[0]) {
+        return complain("%s was created meanwhile; repeat the command", r->path);
     } else if (errno == EEXIST && renameat2(draft.dir, draft.name, draft.dir, last_name(r->beside),
                                             RENAME_NOREPLACE) == 0) {
         printf("restored as %s. Use --overwrite to replace %s\n", shell_word(r->beside), r->path);
@@ -379,49 +388,37 @@ static int put_copy(struct restoring *r)
 
 /* --- --dry-run --- */
 
-/* By type, size and time, as rsync judges. NULL: it stays as it is. */
-static const char *fate_of(const struct restoring *r, const FTSENT *entry)
+struct changes {
+    const char *top;
+    unsigned long long count;
+};
+
+static void print_change(void *ctx, const char *path, bool stays)
 {
-    struct text path = {0};
-    struct stat then;
-    const struct stat *now = entry->fts_statp;
-    text_add(&path, "%s%s", r->from, entry->fts_path + strlen(r->path));
-    bool was = lstat(text_string(&path), &then) == 0;
-    text_free(&path);
-    if (!was)
-        return "remove";
-    bool same = entry->fts_info != FTS_NS && then.st_mode == now->st_mode &&
-                (S_ISDIR(then.st_mode) ||
-                 (then.st_size == now->st_size && then.st_mtim.tv_sec == now->st_mtim.tv_sec &&
-                  then.st_mtim.tv_nsec == now->st_mtim.tv_nsec));
-    return same ? NULL : "overwrite";
+    struct changes *changes = ctx;
+    printf("%s: %s%s\n", stays ? "overwrite" : "remove", changes->top, path);
+    changes->count++;
 }
 
 static int preview(const struct arguments *arguments, struct restoring *r, bool over)
 {
     const struct entry_at draft = {r->destination.dir, last_name(r->draft)};
-    unsigned long long count = 0;
+    struct changes changes = {.top = r->path};
     if (!over && exists(r->path) && exists(r->beside))
         return say_both_there(r);
     if (!rollback_check(&r->rollback, r->source, over ? r->destination : draft))
         return say_failure(r, "Nothing was changed");
+    if (r->below[0])
+        return dry_run_report(arguments, NULL, "create %s%s, and its parents from %s on", r->path,
+                              r->below, r->path);
     if (!over)
         return dry_run_report(arguments, NULL, "create %s", exists(r->path) ? r->beside : r->path);
-    FTS *walk = fts_open((char *[]){r->path, NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_XDEV, NULL);
-    if (!walk)
-        return complain("%s cannot be read: %s", r->path, strerror(errno));
-    for (const FTSENT *entry; !interrupted && (entry = fts_read(walk));) {
-        const char *fate = entry->fts_info == FTS_DP ? NULL : fate_of(r, entry);
-        if (fate)
-            printf("%s: %s\n", fate, entry->fts_path);
-        count += fate != NULL;
-    }
-    fts_close(walk);
-    return interrupted
-               ? complain("interrupted; nothing was changed")
-               : dry_run_report(arguments, NULL,
-                                "roll %s back, and remove or overwrite %llu files and directories",
-                                r->path, count);
+    if (!rollback_preview(&r->rollback, r->source, r->destination,
+                          &(struct rollback_viewer){print_change, &changes}))
+        return say_failure(r, "Nothing was changed");
+    return dry_run_report(arguments, NULL,
+                          "roll %s back, and remove or overwrite %llu files and directories",
+                          r->path, changes.count);
 }
 
 static bool is_in_mount(int dir, const char *mount)
@@ -436,19 +433,16 @@ static bool is_in_mount(int dir, const char *mount)
 
 static int bring_back(const struct arguments *arguments, struct restoring *r)
 {
-    bool over = option_given(arguments, "--overwrite") && exists(r->path);
-    char above[HOME_PATH_MAX];
-    snprintf(above, sizeof above, "%s", r->path);
-    *strrchr(above, '/') = 0;
+    bool over = option_given(arguments, "--overwrite") && !r->below[0] && exists(r->path);
+    char wanted[PLACE_MAX + HOME_PATH_MAX];
+    snprintf(wanted, sizeof wanted, "%s%s", r->from, r->below);
     name_beside(r);
-    if (!exists(r->from))
+    if (!exists(wanted))
         return errno == ENOENT || errno == ENOTDIR
-                   ? complain("%s did not exist then; choose another --at", r->path)
-                   : complain("the earlier state of %s cannot be read: %s", r->path,
+                   ? complain("%s%s did not exist then; choose another --at", r->path, r->below)
+                   : complain("the earlier state of %s%s cannot be read: %s", r->path, r->below,
                               strerror(errno));
-    if (!exists(above))
-        return complain("%s was removed too; restore that directory: pactfs restore %s --at %s",
-                        above, shell_word(above), shell_word(r->at));
+    r->rollback.only = r->below[0] ? r->below : NULL;
     int code;
     r->source = open_entry(r->from);
     r->destination = open_entry(r->path);
@@ -471,6 +465,25 @@ static int bring_back(const struct arguments *arguments, struct restoring *r)
 }
 
 /* --- where --- */
+
+/* If directories above the path are missing, the topmost is restored, with nothing in it but the
+ * way to the path. So they all appear at once. */
+static void cut_at_missing_parent(struct restoring *r, struct volume_ref *volume)
+{
+    char above[HOME_PATH_MAX];
+    size_t len = strlen(r->path);
+    memcpy(above, r->path, sizeof above);
+    for (char *slash; (slash = strrchr(above, '/')) && slash != above;) {
+        *slash = 0;
+        if (exists(above) || errno != ENOENT)
+            break;
+        len = strlen(above);
+    }
+    snprintf(r->below, sizeof r->below, "%s", r->path + len);
+    r->path[len] = 0;
+    if (volume && strlen(volume->inside) >= strlen(r->below))
+        volume->inside[strlen(volume->inside) - strlen(r->below)] = 0;
+}
 
 /* The path's inode if it is a directory now (*itself), else the one above; 0: neither exists. */
 static uint64_t nearest_directory(const char *path, bool *itself)
@@ -707,6 +720,7 @@ int command_restore(const struct arguments *arguments)
     const bool foreign = err == ERR_ACCES || relayed || (volume.cell && !volume.mount.id[0]);
     if (err == OK)
         memcpy(r.path, volume.path, sizeof r.path);
+    cut_at_missing_parent(&r, err == OK ? &volume : NULL);
     if (foreign && has_snapshots(r.path, dir) && (!relayed || has_snapshot(dir, r.at)))
         code = from_local(arguments, &r, dir);
     else if (err != OK)

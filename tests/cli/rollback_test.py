@@ -180,6 +180,69 @@ class Rollback(volume.Case):
         as_user('chmod -R u+w a; echo newer > a/file; mkdir a/b; touch a/b/c; chmod -R a-w a; "$0" restore "$1" --at then --overwrite')
         self.assertEqual(tree(self.dir), expected)
 
+    def as_user(self, *words):
+        program = shutil.copy(volume.BINARY, self.top)
+        os.chmod(self.top, 0o755)
+        return subprocess.run([program, 'restore', *words, '--at', 'then'], user=1234, group=1234, extra_groups=[],
+                              capture_output=True, text=True, timeout=volume.TIMEOUT, check=False)
+
+    def test_parents_come_back_with_their_rights(self):
+        """They inherit nothing from the directory that has stayed, and get none of their other files."""
+        os.makedirs(f'{self.dir}/a/b/c')
+        for name in 'a/other', 'a/b/file', 'a/b/c/inner':
+            write(f'{self.dir}/{name}', b'then')
+        os.setxattr(f'{self.dir}/a', 'system.posix_acl_access', ACL)
+        for name, mode in ('a', 0o2750), ('a/b', 0o500):
+            os.chown(f'{self.dir}/{name}', 7, 8)
+            os.chmod(f'{self.dir}/{name}', mode)
+        os.setxattr(self.dir, 'system.posix_acl_default', ACL)
+        then = self.snapshot()
+        for path, names in ('a/b/file', ['a/b/file']), ('a/b/c', ['a/b/c', 'a/b/c/inner']):
+            shutil.rmtree(f'{self.dir}/a')
+            self.bad('restore', f'{self.dir}/a/b/never', '--at', 'then', says=['a/b/never did not exist then'])
+            self.assertIn(f'create {self.dir}/{path}', self.good('restore', f'{self.dir}/{path}', '--at', 'then', '--dry-run'))
+            self.assertEqual(os.listdir(self.dir), [])
+            self.good('restore', f'{self.dir}/{path}', '--at', 'then')
+            self.assertEqual({**tree(self.dir), '.': None}, {'.': None, **{name: then[name] for name in ['a', 'a/b', *names]}})
+
+    def test_a_user_does_not_become_the_owner_of_a_parent(self):
+        os.chmod(self.dir, 0o777)
+        for name, owner in ('theirs', (7, 1234)), ('team', (1234, 8)), ('own', (1234, 1234)):
+            os.mkdir(f'{self.dir}/{name}', 0o750)
+            write(f'{self.dir}/{name}/file', b'then')
+            os.chown(f'{self.dir}/{name}', *owner)
+            os.chown(f'{self.dir}/{name}/file', 1234, 1234)
+        self.snapshot()
+        for name in os.listdir(self.dir):
+            shutil.rmtree(f'{self.dir}/{name}')
+        for words in ['--dry-run'], []:
+            for name in 'theirs', 'team':
+                done = self.as_user(f'{self.dir}/{name}/file', *words)
+                self.assertEqual((done.returncode, os.listdir(self.dir)), (1, []))
+                self.assertIn('former owner and group', done.stderr)
+        self.assertEqual((self.as_user(f'{self.dir}/own/file').returncode, read(f'{self.dir}/own/file')), (0, b'then'))
+
+    def test_dry_run_names_all_that_is_lost(self):
+        os.mkdir(f'{self.dir}/real')
+        for name in 'same', 'edited', 'given', 'real/file':
+            write(f'{self.dir}/{name}', b'old')
+        os.symlink('real', f'{self.dir}/link')
+        then = self.snapshot()
+        write(f'{self.dir}/edited', b'new')
+        os.utime(f'{self.dir}/edited', ns=(0, then['edited'][3]))
+        os.chown(f'{self.dir}/given', 7, 7)
+        os.unlink(f'{self.dir}/link')
+        shutil.copytree(f'{self.dir}/real', f'{self.dir}/link')
+        said = self.good('restore', self.dir, '--at', 'then', '--overwrite', '--dry-run').replace(f'{self.dir}/', '')
+        self.assertEqual(sorted(said.splitlines()[:-1]), ['overwrite: edited', 'overwrite: given', 'overwrite: link', 'remove: link/file'])
+
+    def test_dry_run_is_denied_like_the_restore(self):
+        write(f'{self.dir}/file', b'then')
+        self.snapshot()
+        write(f'{self.dir}/file', b'now')
+        for words in [f'{self.dir}/file'], [f'{self.dir}/file', '--overwrite'], [self.dir, '--overwrite']:
+            self.assertEqual([self.as_user(*words, *dry).returncode for dry in (['--dry-run'], [])], [1, 1], words)
+
     def test_denied_copy_leaves_no_draft(self):
         program = shutil.copy(volume.BINARY, self.top)
         os.chmod(self.top, 0o755)

@@ -148,8 +148,7 @@ class Round(volume.Case):
         os.mkdir(os.path.join(self.mount, '.snapshots/then'))
         shutil.rmtree(top)
         self.bad('restore', file, '--at', 'other', says=['no snapshot'])
-        self.bad('restore', file, '--at', 'then', says=['a/b was removed too'])
-        self.good('restore', top, '--at', 'then')
+        self.good('restore', file, '--at', 'then')
         os.unlink(file)
         self.good('restore', file, '--at', 'then')
         with open(file, encoding='utf-8') as again:
