@@ -29,6 +29,7 @@
 
 #define LAST_SHOWN 50u /* unless all are asked for */
 #define PAGE       1024u
+#define ACL        "system.posix_acl_access"
 
 struct past_file {
     struct errand *errand;
@@ -113,6 +114,13 @@ static void settle(const char *dir)
     close(fd);
 }
 
+static int say_directory_missing(const struct past_file *file, const char *above)
+{
+    return complain("%s does not exist. If it was removed, pactfs restore brings the file back, "
+                    "with the --at from: pactfs trash list %s",
+                    above, shell_word(file->volume.through.point));
+}
+
 static int find_file(struct past_file *file)
 {
     struct stat st;
@@ -120,7 +128,8 @@ static int find_file(struct past_file *file)
     file->name = strrchr(file->path, '/') + 1;
     snprintf(above, sizeof above, "%.*s", (int)(file->name - file->path), file->path);
     if (volume_stat(above, &st) != 0)
-        return complain("cannot access %s: %s", above, strerror(errno));
+        return errno == ENOENT ? say_directory_missing(file, above)
+                               : complain("cannot access %s: %s", above, strerror(errno));
     settle(above);
     file->dir = st.st_ino;
     if (volume_lstat(file->path, &st) == 0) {
@@ -448,7 +457,34 @@ struct bringing {
     bool unread;       /* the version cannot be read; else it cannot be written */
 };
 
-/* What was removed comes back with its rights. */
+/* Replaces the ACL that the new file may have inherited. Without its own, the mode's group bits,
+ * which are the ACL's mask, would admit the whole group. */
+static enum err copy_acl(struct bringing *b)
+{
+    static uint8_t acl[FS_XATTR_MAX];
+    ask(b->file, FS_GETXATTR, b->version->ino, b->from)->name = bytes_from(ACL);
+    enum err err = errand_do(b->file->errand);
+    if (err != OK && err != ERR_NODATA)
+        return err;
+    struct bytes value = {0};
+    if (err == OK)
+        value = bytes_copy(&(uint8_t *){acl}, errand_result(b->file->errand)->value);
+    struct fs_op *op = ask(b->file, value.len ? FS_SETXATTR : FS_REMOVEXATTR, b->ino, b->to);
+    op->name = bytes_from(ACL);
+    op->value = value;
+    err = errand_do(b->file->errand);
+    return err == ERR_NODATA ? OK : err;
+}
+
+static enum err set_rights(struct bringing *b, uint32_t set, uint32_t mode)
+{
+    struct fs_op *op = ask(b->file, FS_SETATTR, b->ino, b->to);
+    op->set = set;
+    op->attr = (struct fs_attr){.mode = mode, .uid = b->version->uid, .gid = b->version->gid};
+    return errand_do(b->file->errand);
+}
+
+/* What was removed comes back with its rights. Root's mount lets a user set only the first mode. */
 static enum err make_anew(struct bringing *b)
 {
     const struct file_version *then = b->version;
@@ -457,12 +493,14 @@ static enum err make_anew(struct bringing *b)
     op->mode = then->mode;
     enum err err = errand_do(b->file->errand);
     b->ino = errand_result(b->file->errand)->attr.ino;
-    if (err != OK || geteuid() != 0)
+    if (err != OK || b->file->volume.kind == REF_RELAYED_VOLUME)
         return err;
-    op = ask(b->file, FS_SETATTR, b->ino, b->to);
-    op->set = FS_SET_UID | FS_SET_GID | FS_SET_MODE;
-    op->attr = (struct fs_attr){.mode = then->mode, .uid = then->uid, .gid = then->gid};
-    return errand_do(b->file->errand);
+    err = set_rights(b, geteuid() == 0 ? FS_SET_UID | FS_SET_GID : FS_SET_GID, 0);
+    if (err == ERR_PERM && geteuid() != 0) /* its mode would admit another group */
+        return set_rights(b, FS_SET_MODE, then->mode & (S_IFMT | S_IRWXU));
+    if (err == OK)
+        err = copy_acl(b);
+    return err == OK ? set_rights(b, FS_SET_MODE, then->mode) : err;
 }
 
 static enum err empty(struct bringing *b)
@@ -547,7 +585,8 @@ static enum err finish(struct bringing *b)
     return err;
 }
 
-static enum err bring(struct bringing *b)
+/* A dry run takes the first step, which needs the same permissions, and rolls it back. */
+static enum err bring(struct bringing *b, bool is_dry)
 {
     b->to = new_txn();
     ask(b->file, FS_BEGIN, 0, b->to);
@@ -555,11 +594,11 @@ static enum err bring(struct bringing *b)
     if (err != OK)
         return err;
     err = b->file->gone ? make_anew(b) : empty(b);
-    if (err == OK)
+    if (err == OK && !is_dry)
         err = copy(b);
-    if (err == OK)
+    if (err == OK && !is_dry)
         err = finish(b);
-    ask(b->file, err == OK ? FS_COMMIT : FS_ROLLBACK, 0, b->to);
+    ask(b->file, err == OK && !is_dry ? FS_COMMIT : FS_ROLLBACK, 0, b->to);
     enum err ended = errand_do(b->file->errand);
     return err == OK ? ended : err;
 }
@@ -594,12 +633,12 @@ static int restore(const struct arguments *arguments, const struct past_file *fi
     struct bringing b = {.file = file, .version = version};
     enum err err = open_version(file, version, &b.from);
     b.unread = err != OK;
+    if (err == OK)
+        err = bring(&b, dry_run(arguments));
     if (err == OK && dry_run(arguments))
         return dry_run_report(arguments, NULL, "%s %s with the %llu bytes of its version %s",
                               file->gone ? "create" : "overwrite", file->path,
                               (unsigned long long)version->size, text);
-    if (err == OK)
-        err = bring(&b);
     if (err != OK)
         return b.unread ? not_read(file, text, err) : not_brought(file, text, err);
     if (option_given(arguments, "--json"))

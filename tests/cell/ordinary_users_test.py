@@ -132,6 +132,37 @@ class RootsMount(Users):
         self.assertIn('neither a snapshot', self.sh(ANN, 'pactfs restore m/ann/gone --at soon', code=2))
         self.assertEqual(len(json.loads(self.pactfs('mount', 'list', '--json'))['mounts']), 1, 'an earlier state is still mounted')
 
+    def test_one_file_of_a_removed_tree(self):
+        """For its owner and for root, also after the directory above the tree was renamed."""
+        self.cell_of(2)
+        self.homes(['versions=write(1d)'])
+        self.sh(ANN, 'cd m/ann; mkdir -p old/tree/sub; chmod 710 old/tree; echo deep | tee old/tree/other > old/tree/sub/f; sync old/tree/sub/f .;'
+                     'rm -r old/tree; sync .; mv old new; sync .')
+        at = self.trash(ANN)['/ann/new/tree/sub/f']
+        self.assertIn('pactfs trash list', self.sh(ANN, 'pactfs version list m/ann/new/tree/sub/f', code=1))
+        self.sh(BOB, f'pactfs restore m/ann/new/tree/sub/f --at {at}', code=1)
+        for restore in (lambda path: self.sh(ANN, f'pactfs trash restore {path} --at {at}'), lambda path: self.pactfs('restore', path, '--at', at)):
+            restore(f'{self.top}/m/ann/new/tree/sub/f')
+            self.assertEqual(self.sh(ANN, 'cd m/ann/new; stat -c "%a %u" tree; find . -type f; cat tree/sub/f; rm -r tree'),
+                             f'710 {ANN}\n./tree/sub/f\ndeep\n')
+
+    def test_a_version_comes_back_with_its_acl(self):
+        self.cell_of(2)
+        where = self.homes(['versions=close']).where + '/ann'
+        acl = struct.pack('<I' + 'HHi' * 5, 2, 1, 6, -1, 2, 6, BOB, 4, 0, -1, 0x10, 6, -1, 0x20, 0, -1)
+        self.sh(ANN, 'cd m/ann; touch shared; chmod 640 shared')
+        os.setxattr(f'{where}/shared', 'system.posix_acl_access', acl)
+        self.sh(ANN, 'cd m/ann; echo 1 | tee shared locked > plain; chmod 400 locked; sync shared plain .; rm shared plain; sync .')
+        os.setxattr(where, 'system.posix_acl_default', acl)
+        self.pactfs('version', 'restore', f'{where}/plain', '1', '--dry-run')
+        self.assertEqual(os.listdir(where), ['locked'])
+        for name in 'shared', 'plain':
+            last = json.loads(self.pactfs('version', 'list', f'{where}/{name}', '--json'))['versions'][0]['version']
+            self.pactfs('version', 'restore', f'{where}/{name}', last)
+        self.assertEqual((os.getxattr(f'{where}/shared', 'system.posix_acl_access'), os.listxattr(f'{where}/plain')), (acl, []))
+        for words in '--dry-run', '':
+            self.assertIn('was not restored', self.sh(ANN, f'pactfs version restore m/ann/locked 1 {words}', code=1))
+
     def now(self, uid):
         self.sh(uid, 'sync m/ann m/bob')
         return time.time()
