@@ -649,10 +649,20 @@ Create, verify and restore backups.
 See _docs/operate/backup.md_.
 
 *pactfs backup list* _TARGET_
-	List the backups in a directory or in S3.
+	List the backups in a directory or in S3, or their files. The options choose a backup as for restore. *--at*, *--snapshot* and *--only* imply *--files*.
 
 	Also spelled: backup show.
 
+	*--files*
+		list the files of the newest backup
+	*--at* _TIME_
+		the last backup made by then, instead of the newest
+	*--snapshot* _NAME_
+		the files of this snapshot in the backup
+	*--only* _PATH_
+		only this file or directory
+	*--volume* _NAME_
+		which volume, by name, folder or start of its UUID
 	*--key* _FILE_
 		the file with the encryption key
 	*--encrypt*
@@ -730,7 +740,7 @@ See _docs/operate/backup.md_.
 	*--keys* _FILE_|-
 		for s3://: the access keys, as in pactfs s3 create
 	*--dry-run*
-		list the files that already exist in DIR
+		list the files that exist in DIR, or cannot be restored
 
 *pactfs backup verify* _TARGET_
 	Read and verify all backups in a directory or in S3. Exit code 4: damage was found.

@@ -28,12 +28,12 @@ static enum err load(struct chain *chain, struct archive *archive)
 {
     struct backup_record record = {.kind = BACKUP_BEGIN};
     enum err err = OK;
-    while (err == OK && record.kind < BACKUP_DATA) {
+    while (err == OK && record.kind < BACKUP_DATA && !archive_is_past_metadata(archive)) {
         err = archive_next(archive, &record);
         if (err == OK)
             err = bt_add(&chain->tree, &record);
     }
-    if (err == OK)
+    if (err == OK && record.kind >= BACKUP_DATA)
         archive_back(archive);
     return err == ERR_DECODE ? ERR_CORRUPT : err;
 }
@@ -82,11 +82,11 @@ static enum err add(struct chain *chain, const struct shelf *shelf, uint32_t i,
     if (err != OK)
         return err;
     append(chain, archive);
-    err = load(chain, archive);
+    err = archive_index(archive);
     if (err == OK)
-        err = archive_index(archive);
-    else if (err == ERR_CORRUPT) /* only the first data shows that the metadata has ended */
-        err = archive_index_after_damage(archive);
+        err = archive_rewind(archive);
+    if (err == OK)
+        err = load(chain, archive);
     if (err == OK)
         note_torn(chain, archive);
     bt_older(&chain->tree);
@@ -176,11 +176,16 @@ void chain_free(struct chain *chain)
 /* --- data --- */
 
 /* CN2 */
+static uint64_t end_of_unit(uint64_t offset)
+{
+    return (offset + BACKUP_UNIT - 1) / BACKUP_UNIT * BACKUP_UNIT;
+}
+
 static enum err give(struct chain *chain, const struct backup_record *record,
                      const struct chain_reader *reader)
 {
     uint64_t end = record->offset + record->data.len;
-    uint64_t full = (end + BACKUP_UNIT - 1) / BACKUP_UNIT * BACKUP_UNIT;
+    uint64_t full = end_of_unit(end);
     struct span part;
     enum err err = OK;
     while (err == OK && spans_take(&chain->spans, record->offset, full, &part)) {
@@ -194,21 +199,29 @@ static enum err give(struct chain *chain, const struct backup_record *record,
 }
 
 /* One damaged frame takes no more with it than is in it. */
-static enum err next(struct archive *archive, struct backup_record *record)
+static enum err next(struct chain *chain, struct archive *archive, struct backup_record *record)
 {
     enum err err;
-    while ((err = archive_next(archive, record)) == ERR_CORRUPT || err == ERR_IO)
+    while ((err = archive_next(archive, record)) == ERR_CORRUPT || err == ERR_IO) {
+        chain->has_met_damage = true;
         if (archive_pass_damage(archive) != OK)
             return err;
+    }
     return err;
 }
 
-static enum err give_all(struct chain *chain, struct archive *archive, uint64_t ino,
+/* Data before `offset` is not needed. */
+static enum err give_all(struct chain *chain, uint64_t ino, uint64_t offset,
                          const struct chain_reader *reader)
 {
+    struct archive *archive = chain->archives[chain->giving];
     struct backup_record record;
+    const enum err skipped = archive_skip_within(archive, ino, offset);
+    if (skipped != OK)
+        return skipped;
+    chain->has_met_damage |= archive_lost_data(archive, ino);
     for (;;) {
-        enum err err = next(archive, &record);
+        enum err err = next(chain, archive, &record);
         if (err != OK)
             return err == ERR_NOENT ? OK : err;
         if (record.kind != BACKUP_DATA || record.ino > ino) {
@@ -226,33 +239,59 @@ static bool lacks_data(const struct chain *chain)
     return spans_remain(&chain->spans);
 }
 
-/* From the `count` newest backups. */
-static enum err give_file(struct chain *chain, const struct tree_node *node, uint32_t count,
-                          const struct chain_reader *reader)
+static void begin_file(struct chain *chain, const struct tree_node *node)
 {
-    uint64_t ino = node->item.attr.ino;
-    bool outdated = false;
-    enum err err = OK;
     spans_clear(&chain->spans);
     bt_spans(node, &chain->spans);
-    for (uint32_t i = node->age; i < count && err == OK && lacks_data(chain); i++) {
-        err = give_all(chain, chain->archives[i], ino, reader);                      /* CN1 */
-        outdated |= lacks_data(chain) && archive_lost_data(chain->archives[i], ino); /* CN3 */
+    chain->giving = node->age;
+    chain->has_met_damage = false;
+}
+
+/* From `offset` in the backup that is giving, and from the older ones among the `count` newest. */
+static enum err give_file(struct chain *chain, uint64_t ino, uint64_t offset, uint32_t count,
+                          const struct chain_reader *reader)
+{
+    bool outdated = false;
+    enum err err = OK;
+    for (; chain->giving < count && err == OK && lacks_data(chain); chain->giving++, offset = 0) {
+        err = give_all(chain, ino, offset, reader); /* CN1 */
+        outdated |=
+            lacks_data(chain) && archive_lost_data(chain->archives[chain->giving], ino); /* CN3 */
     }
     return err == OK && outdated ? ERR_CORRUPT : err;
+}
+
+static enum err give_rest(struct chain *chain, const struct tree_node *node, uint64_t offset,
+                          const struct chain_reader *reader)
+{
+    enum err err = give_file(chain, node->item.attr.ino, offset, chain->count, reader);
+    return err == OK && (lacks_data(chain) || node->torn) ? ERR_CORRUPT : err;
 }
 
 enum err chain_data(struct chain *chain, const struct tree_node *node,
                     const struct chain_reader *reader)
 {
-    enum err err = give_file(chain, node, chain->count, reader);
-    return err == OK && (lacks_data(chain) || node->torn) ? ERR_CORRUPT : err;
+    begin_file(chain, node);
+    return give_rest(chain, node, 0, reader);
+}
+
+enum err chain_resume_data(struct chain *chain, const struct tree_node *node,
+                           const struct chain_position *from, const struct chain_reader *reader)
+{
+    begin_file(chain, node);
+    for (const struct span *given = from->given; given < from->given + from->count; given++)
+        for (struct span part;
+             spans_take(&chain->spans, given->from, end_of_unit(given->to), &part);)
+            continue;
+    chain->giving += from->age < chain->count ? from->age : chain->count;
+    return give_rest(chain, node, from->given[from->count - 1].to, reader);
 }
 
 enum err chain_changed_data(struct chain *chain, const struct tree_node *node, uint32_t newest,
                             const struct chain_reader *reader)
 {
-    return give_file(chain, node, newest, reader);
+    begin_file(chain, node);
+    return give_file(chain, node->item.attr.ino, 0, newest, reader);
 }
 
 /* --- the end of a pipe --- */

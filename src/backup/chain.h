@@ -16,9 +16,13 @@ struct chain {
     struct tree tree;
     struct spans spans;
     const struct offsite *offsite; /* the shelf's, or NULL */
+    /* While a chain_reader is called: */
+    uint32_t giving;     /* the place in `archives` of the one that has the data */
+    bool has_met_damage; /* the file may lack data before this, so it cannot be resumed here */
 };
 
-/* The i-th of the shelf; with a sentence. What has a name is not looked for yet (bt_reach). */
+/* The i-th of the shelf; with a sentence. It reads no data. What has a name is not looked for yet
+ * (bt_reach). */
 enum err chain_open(const struct shelf *shelf, uint32_t i, struct seal_secret *secret,
                     struct chain *out, struct store_error *error);
 /* A whole backup that comes through a pipe. Takes over the descriptor. */
@@ -38,6 +42,15 @@ struct chain_reader {
 };
 enum err chain_data(struct chain *chain, const struct tree_node *node,
                     const struct chain_reader *reader);
+/* How far an interrupted chain_data had come. */
+struct chain_position {
+    const struct span *given; /* in their order; at least one */
+    uint32_t count;
+    uint32_t age; /* `giving` of the last, less the node's age */
+};
+/* The same of the rest. It reads little of what was given. */
+enum err chain_resume_data(struct chain *chain, const struct tree_node *node,
+                           const struct chain_position *from, const struct chain_reader *reader);
 /* The same of the data in the `newest` archives only. */
 enum err chain_changed_data(struct chain *chain, const struct tree_node *node, uint32_t newest,
                             const struct chain_reader *reader);

@@ -22,6 +22,7 @@
 #define REMIND_MS       300000u
 #define ERRORS_IF_FULL  6u /* answers with status 500 to one object */
 #define SCRIPTS         "unpack"
+#define AHEAD_FIRST     (UINT64_C(16) << 10) /* a listing needs only the metadata at the start */
 #define AHEAD_LEAST     (UINT64_C(128) << 10)
 #define AHEAD_FULL      (UINT64_C(8) << 20)
 #define AHEAD_INCREMENT (UINT64_C(2) << 20) /* a restore has up to 128 of them open */
@@ -317,7 +318,8 @@ static enum err move_window(struct download *d, uint64_t offset)
     const uint64_t end = smaller(start + object.length, d->input.size);
     const bool sequential = d->window.len && offset == d->window_at + d->window.len;
     d->ahead = sequential ? smaller(4 * d->ahead, d->backup->base ? AHEAD_INCREMENT : AHEAD_FULL)
-                          : AHEAD_LEAST;
+               : offset >= AHEAD_FIRST ? AHEAD_LEAST
+                                       : AHEAD_FIRST;
     d->window_at = offset;
     text_clear(&d->window);
     struct exchange x = {.call = {.op = BUCKET_GET,

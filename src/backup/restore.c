@@ -1,52 +1,60 @@
 /* SPDX-License-Identifier: MIT
  *
  * restore.c: see restore.h. Directories first; then files, in the order in which their data lies in
- * the backup; then their other names; and at last what making them has changed in directories.
+ * the backup, each with its other names; and at last what making them has changed in directories.
  */
 #include "backup/restore.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "backup/restore_data.h"
 #include "core/base/assert.h"
 #include "io/nofollow.h"
 #include "io/os/process.h"
 
 #define PERMISSIONS 07777u
 #define SET_ID      06000u
-#define DRAFT       ".pactfs-restore-"
-#define DEPTH_MAX   4096u
+#define DRAFT       RESTORE_PREFIX
 #define ACL         "system.posix_acl_access"
 #define ACL_OF_NEW  "system.posix_acl_default"
 
 /* --- telling --- */
 
-static void print_path(const struct tree_node *node, char *out, size_t size)
+static void tell_name(struct restore *r, const struct tree_node *dir, const char *name,
+                      const char *what)
 {
-    const char *names[DEPTH_MAX];
-    uint32_t count = 0;
-    size_t len = 0;
-    for (; node && count < DEPTH_MAX; node = node->dir)
-        names[count++] = (const char *)node->name.data;
-    out[0] = 0;
-    while (count-- > 0 && len < size)
-        len += (size_t)snprintf(out + len, size - len, "%s%s", len ? "/" : "", names[count]);
-    if (!len)
-        snprintf(out, size, ".");
+    struct text path = {0};
+    plan_add_path(&path, dir, name);
+    r->troubles++;
+    r->trouble(r->ctx, text_string(&path), what);
+    text_free(&path);
 }
 
 static void tell(struct restore *r, const struct tree_node *node, const char *what)
 {
-    char path[HOME_PATH_MAX];
-    print_path(node, path, sizeof path);
-    r->troubles++;
-    r->trouble(r->ctx, path, what);
+    tell_name(r, node->dir, (const char *)node->name.data, what);
+}
+
+static void tell_step(struct restore *r, const struct plan_step *step, const char *what)
+{
+    tell_name(r, step->dir, step->name, what);
+}
+
+/* Returns errno's error. */
+static enum err tell_errno(struct restore *r, const struct plan_step *step)
+{
+    const int number = errno;
+    tell_step(r, step,
+              number == EEXIST ? "it is there already, and was left alone" : strerror(number));
+    return err_from_errno(number);
 }
 
 static void tell_torn(void *ctx, struct tree_node *node)
@@ -72,13 +80,13 @@ static int open_dir(struct restore *r, const struct tree_node *dir)
 }
 
 /* The directory that it belongs into; -1: that is not there, which has been told (RS2). */
-static int open_parent(struct restore *r, const struct tree_node *node)
+static int open_parent(struct restore *r, const struct plan_step *step)
 {
-    if (node->dir && node->dir->left_out)
+    if (step->dir && step->dir->left_out)
         return -1;
-    int dir = open_dir(r, node->dir);
+    int dir = open_dir(r, step->dir);
     if (dir < 0)
-        tell(r, node, strerror(errno));
+        tell_errno(r, step);
     return dir;
 }
 
@@ -116,16 +124,6 @@ static void set_attributes(struct restore *r, const struct tree_node *node, int 
     }
 }
 
-static void times_of(const struct tree_node *node, struct timespec out[2])
-{
-    const int64_t ns[] = {node->item.attr.atime, node->item.attr.mtime};
-    for (int i = 0; i < 2; i++) {
-        int64_t rest = ns[i] % 1000000000;
-        out[i].tv_sec = ns[i] / 1000000000 - (rest < 0);
-        out[i].tv_nsec = rest + (rest < 0 ? 1000000000 : 0);
-    }
-}
-
 static void note_acl(struct restore *r, int dir)
 {
     r->handed_on |= fgetxattr(dir, ACL_OF_NEW, NULL, 0) > 0;
@@ -157,7 +155,7 @@ static void finish(struct restore *r, const struct tree_node *node, int fd)
     if (fchmod(fd, mode) != 0)
         tell(r, node, strerror(errno));
     set_attributes(r, node, fd, false);
-    times_of(node, times);
+    plan_times(node, times);
     if (futimens(fd, times) != 0)
         tell(r, node, strerror(errno));
 }
@@ -181,28 +179,15 @@ static void finish_name(struct restore *r, const struct tree_node *node, int dir
         if (lsetxattr(path, (const char *)one->name.data, one->value.data, one->value.len, 0) != 0)
             lose_attribute(r, node);
     }
-    times_of(node, times);
+    plan_times(node, times);
     if (utimensat(dir, name, times, AT_SYMLINK_NOFOLLOW) != 0)
         tell(r, node, strerror(errno));
 }
 
 /* --- directories --- */
 
-static bool is_empty(int fd)
-{
-    int copy = openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *folder = copy >= 0 ? fdopendir(copy) : NULL;
-    bool empty = folder != NULL;
-    for (const struct dirent *entry; empty && (entry = readdir(folder));)
-        empty = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
-                strcmp(entry->d_name, "lost+found") == 0;
-    if (folder)
-        closedir(folder);
-    return empty;
-}
-
 /* RS3: a process that was killed has left its draft. */
-static void remove_drafts(int fd)
+static void remove_drafts(const struct restore *r, int fd)
 {
     int copy = openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *folder = copy >= 0 ? fdopendir(copy) : NULL;
@@ -210,102 +195,83 @@ static void remove_drafts(int fd)
         char *end = NULL;
         bool ours = strncmp(entry->d_name, DRAFT, strlen(DRAFT)) == 0;
         long pid = ours ? strtol(entry->d_name + strlen(DRAFT), &end, 10) : 0;
-        if (pid > 0 && pid <= INT32_MAX && !*end &&
-            (pid == getpid() || process_has_exited((pid_t)pid)))
+        if (restore_journal_is_stale_part(&r->plan.journal, entry->d_name) ||
+            (pid > 0 && pid <= INT32_MAX && !*end &&
+             (pid == getpid() || process_has_exited((pid_t)pid))))
             unlinkat(fd, entry->d_name, 0);
     }
     if (folder)
         closedir(folder);
 }
 
-/* One that was there. */
-static void use_dir(struct restore *r, int fd, bool *fresh)
+/* One that was there. It gets its own mode at the end. */
+static bool use_dir(struct restore *r, const struct plan_step *step)
 {
+    struct stat st;
+    const int fd = open_dir(r, step->node);
+    if (fd < 0 || (step->needs_unlock &&
+                   (fstat(fd, &st) != 0 || fchmod(fd, (st.st_mode & PERMISSIONS) | S_IRWXU) != 0)))
+        return false;
     if (r->replace || r->resumes)
-        remove_drafts(fd);
-    *fresh = r->replace || r->marked || is_empty(fd);
+        remove_drafts(r, fd);
     note_acl(r, fd);
+    return true;
 }
 
-/* RS1: one that holds something keeps what it is; its time stays 0 in the tree. */
-static void make_dir(struct restore *r, struct tree_node *node, bool *fresh)
+/* So the next run can tell it from the directories that keep their own metadata. */
+static void note_dir(struct restore *r, const struct plan_step *step)
 {
-    int dir = open_parent(r, node);
-    *fresh = true;
-    node->left_out = dir < 0;
-    if (dir >= 0 && !node->name.len)
-        use_dir(r, dir, fresh);
-    if (dir < 0 || !node->name.len)
+    if (step->gets_metadata && !r->plan.journal.began_empty)
+        restore_journal_note(&r->plan.journal,
+                             &(struct receipt){.kind = RECEIPT_DIRECTORY, .key = step->key});
+}
+
+static void make_dir(struct restore *r, const struct plan_step *step)
+{
+    const int dir = step->fate < FATE_KEEP ? open_parent(r, step) : -1;
+    step->node->left_out = true;
+    if (step->fate == FATE_KEEP || step->fate == FATE_BLOCKED)
+        tell_step(r, step, step->obstacle);
+    if (dir < 0)
         return;
-    if (mkdirat(dir, name_of(node), 0700) == 0)
-        return;
-    int number = errno;
-    int there = number == EEXIST ? open_dir(r, node) : -1;
-    if (there >= 0)
-        use_dir(r, there, fresh);
-    node->left_out = there < 0;
-    r->full |= there < 0 && err_from_errno(number) == ERR_NOSPC;
-    if (there < 0)
-        tell(r, node, number == EEXIST ? "something else is there already" : strerror(number));
+    if (step->fate == FATE_MERGE ? use_dir(r, step)
+                                 : (step->fate == FATE_ADD || unlinkat(dir, step->name, 0) == 0) &&
+                                       mkdirat(dir, step->name, 0700) == 0)
+        step->node->left_out = false;
+    else
+        r->full |= tell_errno(r, step) == ERR_NOSPC;
+    if (step->node->torn)
+        tell_torn(r, step->node);
 }
 
 /* --- files --- */
 
-struct writing {
-    struct restore *r;
-    int fd;
-    int number; /* errno */
-};
-
-static enum err write_part(void *ctx, uint64_t offset, struct bytes bytes)
+/* Closes the file. CORRUPT: the backup lacks some of it. FAILED: the backup cannot be read any
+ * further (OF1, or a pipe has ended). Other errors are those of the disk. */
+static enum err fill_file(struct restore *r, struct filling *f)
 {
-    struct writing *w = ctx;
-    while (bytes.len) {
-        ssize_t n = pwrite(w->fd, bytes.data, bytes.len, (off_t)offset);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0) {
-            w->number = errno;
-            return err_from_errno(errno);
-        }
-        w->r->bytes += (uint64_t)n;
-        w->r->progress(w->r->ctx, w->r);
-        offset += (uint64_t)n;
-        bytes = (struct bytes){bytes.data + n, bytes.len - (size_t)n};
-    }
-    return OK;
-}
-
-/* CORRUPT: the backup lacks some of it. FAILED: see OF1. Other errors are those of the disk. */
-static enum err fill_file(struct restore *r, struct tree_node *node, int fd)
-{
-    struct writing w = {.r = r, .fd = fd};
-    const struct chain_reader reader = {write_part, &w};
-    if (ftruncate(fd, (off_t)node->item.attr.size) != 0)
-        w.number = errno;
-    bool whole = !w.number && chain_data(r->chain, node, &reader) == OK;
+    const bool whole = filling_run(f);
     if (whole)
-        finish(r, node, fd);
-    if (close(fd) != 0 && !w.number)
-        w.number = errno;
-    if (offsite_failure(r->chain->offsite))
+        finish(r, f->node, f->fd);
+    if (close(f->fd) != 0 && !f->number)
+        f->number = errno;
+    if (offsite_failure(r->chain->offsite) ||
+        (!whole && !f->number && r->piped && archive_is_cut_off(r->chain->archives[0])))
         return ERR_FAILED;
-    if (w.number)
-        tell(r, node, strerror(w.number));
+    if (f->number)
+        tell(r, f->node, strerror(f->number));
     else if (!whole)
-        tell(r, node, "the backup does not have all of its data, or it is damaged there");
-    return w.number ? err_from_errno(w.number) : whole ? OK : ERR_CORRUPT;
+        tell(r, f->node, "the backup does not have all of its data, or it is damaged there");
+    return f->number ? err_from_errno(f->number) : whole ? OK : ERR_CORRUPT;
 }
 
-/* -1 with errno. */
-static int make_file(const struct tree_node *node, int dir, const char *name)
+/* Anything but a regular file. False with errno. */
+static bool make_special(const struct tree_node *node, int dir, const char *name)
 {
     const struct fs_attr *attr = &node->item.attr;
-    if (S_ISREG(attr->mode))
-        return openat(dir, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (S_ISLNK(attr->mode))
-        return symlinkat((const char *)node->item.target.data, dir, name);
-    return mknodat(dir, name, (attr->mode & S_IFMT) | 0600, attr->rdev);
+        return symlinkat((const char *)node->item.target.data, dir, name) == 0;
+    return mknodat(dir, name, (attr->mode & S_IFMT) | 0600, attr->rdev) == 0;
 }
 
 static bool exists(int dir, const char *name)
@@ -314,40 +280,43 @@ static bool exists(int dir, const char *name)
     return fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-/* What is called r->draft has this name from now on. False with errno: it is gone. */
-static bool take_place(const struct restore *r, int dir, const char *name, bool replaces)
+/* The draft has this name from now on. False with errno: it is still the draft. */
+static bool take_place(int dir, const char *draft, const char *name, bool replaces)
 {
-    bool good = renameat2(dir, r->draft, dir, name, replaces ? 0 : RENAME_NOREPLACE) == 0;
+    bool good = renameat2(dir, draft, dir, name, replaces ? 0 : RENAME_NOREPLACE) == 0;
     if (!good && errno == EINVAL) { /* NFS has no such flag */
         bool taken = exists(dir, name);
         errno = EEXIST;
-        good = !taken && renameat(dir, r->draft, dir, name) == 0;
+        good = !taken && renameat(dir, draft, dir, name) == 0;
     }
-    int number = errno;
-    if (!good || replaces)
-        unlinkat(dir, r->draft, 0); /* two names of one file both stay, too */
-    errno = number;
+    if (!good && errno == EISDIR && replaces) /* PL2 */
+        good = unlinkat(dir, name, AT_REMOVEDIR) == 0 && renameat(dir, draft, dir, name) == 0;
+    if (good && replaces)
+        unlinkat(dir, draft, 0); /* two names of one file both stay */
     return good;
 }
 
-/* RS1, RS4. A file of the earlier run is written anew, because a crash may have lost its data. */
-static bool may_replace(const struct restore *r, const struct tree_node *node, int dir,
-                        const char *name)
+/* RS4: the journal knows a file before it has its name. False with errno. */
+static bool name_draft(struct restore *r, const struct plan_step *step, const char *draft,
+                       struct receipt record)
 {
-    const struct fs_attr *attr = &node->item.attr;
-    struct timespec times[2];
+    struct restore_journal *journal = &r->plan.journal;
+    const int dir = open_dir(r, step->dir);
     struct stat st;
-    times_of(node, times);
-    return r->replace || (r->resumes && fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-                          (st.st_mode & S_IFMT) == (attr->mode & S_IFMT) &&
-                          (!S_ISREG(st.st_mode) || (uint64_t)st.st_size == attr->size) &&
-                          st.st_mtim.tv_sec == times[1].tv_sec &&
-                          (st.st_mtim.tv_nsec == times[1].tv_nsec || st.st_mtim.tv_nsec == 0));
-}
-
-static void tell_errno(struct restore *r, const struct tree_node *node)
-{
-    tell(r, node, errno == EEXIST ? "it is there already, and was left alone" : strerror(errno));
+    record.key = step->key;
+    record.ctime = 0;
+    if (journal->exists && fstatat(dir, draft, &st, AT_SYMLINK_NOFOLLOW) == 0) {
+        record.metadata = restore_journal_metadata(dir, draft, &st);
+        if (!restore_journal_note(journal, &record) && err_from_errno(errno) == ERR_NOSPC)
+            return false;
+    }
+    if (!take_place(dir, draft, step->name, r->replace || step->fate != FATE_ADD))
+        return false;
+    if (journal->exists && fstatat(dir, step->name, &st, AT_SYMLINK_NOFOLLOW) == 0) {
+        record.ctime = restore_journal_ctime(&st);
+        restore_journal_note(journal, &record);
+    }
+    return true;
 }
 
 static bool backup_has(const struct tree *tree, const struct tree_node *dir, const char *name)
@@ -365,139 +334,260 @@ static bool backup_has(const struct tree *tree, const struct tree_node *dir, con
 }
 
 /* RS3 */
-static void salvage(const struct restore *r, const struct tree_node *node, int dir)
+static void salvage(const struct restore *r, const struct plan_step *step, int dir,
+                    const char *draft)
 {
     char name[FS_NAME_MAX + 1];
-    snprintf(name, sizeof name, "%.247s.damaged", name_of(node));
-    for (unsigned number = 2; backup_has(&r->chain->tree, node->dir, name); number++)
-        snprintf(name, sizeof name, "%.236s.damaged.%u", name_of(node), number);
-    take_place(r, dir, name, false);
+    snprintf(name, sizeof name, "%.247s.damaged", step->name);
+    for (unsigned number = 2; backup_has(&r->chain->tree, step->dir, name); number++)
+        snprintf(name, sizeof name, "%.236s.damaged.%u", step->name, number);
+    take_place(dir, draft, name, false);
 }
 
-/* NOSPC and FAILED end the restore; other troubles are told. */
-static enum err restore_file(struct restore *r, struct tree_node *node)
+static bool ends_restore(enum err err)
 {
-    int dir = open_parent(r, node);
-    const char *name = name_of(node);
-    uint64_t bytes = r->bytes;
+    return err == ERR_NOSPC || err == ERR_FAILED;
+}
+
+static bool has_parts(const struct restore *r, const struct tree_node *node)
+{
+    return r->plan.journal.exists && S_ISREG(node->item.attr.mode) &&
+           node->item.attr.size > RESTORE_PART;
+}
+
+/* Creates the inode, and sets *out for the journal. As fill_file. */
+static enum err write_draft(struct restore *r, const struct plan_step *step, int dir,
+                            const char *draft, struct receipt *out)
+{
+    const uint64_t troubles = r->troubles, strangers = r->strangers, attributes = r->attributes;
+    const bool regular = S_ISREG(step->node->item.attr.mode);
+    struct filling f = {.restore = r, .node = step->node};
     enum err err = OK;
-    node->left_out = true;
-    if (dir < 0)
-        return OK;
-    bool replaces = may_replace(r, node, dir, name);
-    if (!replaces && exists(dir, name)) {
-        errno = EEXIST;
-        tell_errno(r, node);
-        return OK;
-    }
-    int made = make_file(node, dir, r->draft);
-    if (made < 0) {
-        err = err_from_errno(errno);
-        tell(r, node, strerror(errno));
-        return err == ERR_NOSPC ? err : OK;
-    }
-    if (S_ISREG(node->item.attr.mode))
-        err = fill_file(r, node, made);
+    if (has_parts(r, step->node) ? !filling_resume(&f, dir, draft, step->key)
+        : regular                ? !filling_create(&f, dir, draft)
+                                 : !make_special(step->node, dir, draft))
+        return tell_errno(r, step);
+    if (regular)
+        err = fill_file(r, &f);
     else
-        finish_name(r, node, dir, r->draft);
-    if (err == ERR_CORRUPT && r->bytes > bytes && !exists(dir, name)) {
-        salvage(r, node, dir);
-    } else if (err != OK) {
-        unlinkat(dir, r->draft, 0);
-    } else if (!take_place(r, dir, name, replaces)) {
-        err = err_from_errno(errno);
-        tell_errno(r, node);
-    } else {
-        node->left_out = false;
-        r->files++;
-        if (node->torn && !S_ISREG(node->item.attr.mode))
-            tell_torn(r, node);
-    }
-    return err == ERR_NOSPC || err == ERR_FAILED ? err : OK;
+        finish_name(r, step->node, dir, draft);
+    if (!regular && step->node->torn)
+        tell_step(r, step, step->obstacle);
+    *out = (struct receipt){
+        .kind = RECEIPT_FILE,
+        /* The next run tries again what has failed. */
+        .version = r->troubles == troubles ? restore_journal_version(r->chain, step->node) : 0,
+        .contents = f.contents,
+        .owners_lost = (uint32_t)(r->strangers - strangers),
+        .attributes_lost = (uint32_t)(r->attributes - attributes)};
+    return err;
 }
 
-static void restore_link(struct restore *r, const struct tree_link *link)
+/* Failures are told. */
+static enum err restore_file(struct restore *r, const struct plan_step *step, int dir,
+                             struct receipt *out)
 {
-    struct tree_node shown = {.dir = (struct tree_node *)(uintptr_t)link->dir, .name = link->name};
-    const char *name = (const char *)link->name.data;
-    if (link->node->left_out || link->dir->left_out) {
-        tell(r, &shown, "its other name was not restored");
-        return;
-    }
-    int from = dup(open_dir(r, link->node->dir)), to = open_dir(r, link->dir);
-    bool good = linkat(from, name_of(link->node), to, name, 0) == 0;
-    int number = errno;
-    if (!good && number == EEXIST && may_replace(r, link->node, to, name)) {
-        good = linkat(from, name_of(link->node), to, r->draft, 0) == 0 &&
-               take_place(r, to, name, true);
-        number = errno;
-    }
-    errno = number;
-    r->full |= !good && err_from_errno(number) == ERR_NOSPC;
-    if (!good)
-        tell_errno(r, &shown);
-    close(from);
+    char part[RESTORE_JOURNAL_NAME_MAX];
+    const char *draft = has_parts(r, step->node) ? part : r->draft;
+    const uint64_t bytes = r->bytes;
+    restore_journal_part_name(&r->plan.journal, step->key, part);
+    enum err err = write_draft(r, step, dir, draft, out);
+    if (err == OK && !name_draft(r, step, draft, *out))
+        err = tell_errno(r, step);
+    else if (err == ERR_CORRUPT && r->bytes > bytes && !exists(dir, step->name))
+        salvage(r, step, dir, draft);
+    if (err != OK && !(draft == part && ends_restore(err)))
+        unlinkat(dir, draft, 0);
+    return err;
 }
 
-/* --- --- */
-
-/* RS4. The marker names the backup and what was asked for of it. */
-static void name_marker(struct restore *r)
+/* Another name of the file that `first` names. Failures are told. */
+static enum err restore_link(struct restore *r, const struct plan_step *step,
+                             const struct plan_step *first, const struct receipt *record)
 {
-    const struct chain *goal = r->goal ? r->goal : r->chain;
-    const struct tree *tree = &goal->tree;
-    const struct tree_node *top = tree->dir_count    ? tree->dirs[0]
-                                  : tree->file_count ? tree->files[0]
-                                                     : NULL;
-    const uint8_t *id = archive_begin(goal->archives[0])->id;
-    snprintf(r->marker, sizeof r->marker, DRAFT "unfinished-%016llx",
-             (unsigned long long)checksum64(id, BACKUP_ID, top ? top->item.attr.ino : 0));
+    const int from = dup(open_dir(r, first->dir)), to = open_dir(r, step->dir);
+    enum err err = OK;
+    if (linkat(from, first->name, to, r->draft, 0) != 0 ||
+        !name_draft(r, step, r->draft, *record)) {
+        err = tell_errno(r, step);
+        unlinkat(to, r->draft, 0);
+    }
+    if (from >= 0)
+        close(from);
+    return err;
 }
 
-static void set_marker(struct restore *r)
+static uint64_t data_bytes(const struct tree_node *node)
 {
-    name_marker(r);
-    r->marked = r->resumes = exists(r->top, r->marker);
-    if (r->resumes || !is_empty(r->top))
-        return;
-    int fd = create_anew(r->top, r->marker, 0600);
-    r->marked = fd >= 0 && close(fd) == 0;
+    struct spans spans = {0};
+    uint64_t total = 0;
+    if (S_ISREG(node->item.attr.mode))
+        bt_spans(node, &spans);
+    for (uint32_t i = 0; i < spans.count; i++)
+        total += spans.list[i].to - spans.list[i].from;
+    spans_free(&spans);
+    return total;
 }
+
+/* Counts the file if one of its names has arrived, and returns that; or NULL. */
+static const struct plan_step *find_arrived(struct restore *r, const struct plan_step *names,
+                                            uint32_t count, struct receipt *out)
+{
+    for (const struct plan_step *step = names; step < names + count; step++) {
+        if (step->fate != FATE_ARRIVED)
+            continue;
+        const uint64_t bytes = data_bytes(step->node);
+        *out = *receipts_find(&r->plan.journal.earlier, step->key);
+        r->resumed_files++;
+        r->resumed_bytes += bytes;
+        r->bytes += bytes;
+        r->strangers += out->owners_lost;
+        r->attributes += out->attributes_lost;
+        return step;
+    }
+    return NULL;
+}
+
+/* All names of one inode. The first that is to be written gets the data, which can be read only
+ * once. Returns only an error that ends the restore. */
+static enum err restore_names(struct restore *r, const struct plan_step *names, uint32_t count)
+{
+    struct receipt record = {0};
+    const struct plan_step *first = find_arrived(r, names, count, &record);
+    bool is_read = false;
+    enum err err = OK;
+    for (const struct plan_step *step = names; step < names + count && !ends_restore(err); step++) {
+        const int dir = plan_writes(step) ? open_parent(r, step) : -1;
+        if (step->fate == FATE_KEEP || step->fate == FATE_BLOCKED)
+            tell_step(r, step, step->obstacle);
+        if (dir < 0)
+            continue;
+        if (first)
+            err = restore_link(r, step, first, &record);
+        else if (is_read)
+            tell_step(r, step, "its other name was not restored");
+        else if ((err = restore_file(r, step, dir, &record)) == OK)
+            first = step;
+        is_read = true;
+    }
+    names->node->left_out = !first || names->fate >= FATE_KEEP;
+    r->files += first != NULL;
+    return ends_restore(err) ? err : OK;
+}
+
+/* --- the whole tree --- */
 
 static enum err restore_files(struct restore *r)
 {
-    struct tree *tree = &r->chain->tree;
+    const struct plan_step *files = r->plan.files;
     enum err err = OK;
-    for (uint32_t i = 0; i < tree->file_count && err == OK; i++) {
-        err = restore_file(r, tree->files[i]);
+    for (uint32_t i = 0, end = 0; i < r->plan.file_count && err == OK; i = end) {
+        while (end < r->plan.file_count && files[end].node == files[i].node)
+            end++;
+        err = restore_names(r, files + i, end - i);
         r->progress(r->ctx, r);
     }
-    for (uint32_t i = 0; i < tree->link_count && err == OK; i++)
-        restore_link(r, &tree->links[i]);
-    return r->full ? ERR_NOSPC : err;
+    return err == OK && r->full ? ERR_NOSPC : err;
 }
 
-static enum err restore_all(struct restore *r)
+/* The destination itself comes first, because it may have to be unlocked for the journal. */
+static void make_dirs(struct restore *r)
 {
-    struct tree *tree = &r->chain->tree;
-    bool *fresh = zarray(tree->dir_count, sizeof *fresh);
-    for (uint32_t i = 0; i < tree->dir_count; i++) {
-        make_dir(r, tree->dirs[i], &fresh[i]);
-        if (tree->dirs[i]->torn)
-            tell_torn(r, tree->dirs[i]);
+    struct restore_plan *plan = &r->plan;
+    const bool has_root = plan->dir_count && !plan->dirs[0].name[0];
+    if (has_root)
+        make_dir(r, &plan->dirs[0]);
+    else if (r->replace || r->resumes)
+        remove_drafts(r, r->top);
+    if (!r->never_resumed)
+        restore_journal_create(&plan->journal, r->top);
+    for (uint32_t i = 0; i < plan->dir_count; i++) {
+        note_dir(r, &plan->dirs[i]);
+        if (plan->dirs[i].name[0])
+            make_dir(r, &plan->dirs[i]);
     }
-    enum err err = restore_files(r);
-    if (err == OK && syncfs(r->top) != 0)
-        err = err_from_errno(errno);
-    if (err == OK && r->marked)
-        unlinkat(r->top, r->marker, 0);
-    /* Until the next run, the directories of an unfinished restore stay writable. */
-    for (uint32_t i = err != OK && r->marked ? 0 : tree->dir_count; i-- > 0;) {
-        int dir = fresh[i] && !tree->dirs[i]->left_out ? open_dir(r, tree->dirs[i]) : -1;
+}
+
+/* The destination itself, or all others. */
+static void finish_dirs(struct restore *r, bool root)
+{
+    for (uint32_t i = r->plan.dir_count; i-- > 0;) {
+        const struct plan_step *step = &r->plan.dirs[i];
+        if (root != !step->name[0] || !step->gets_metadata || step->node->left_out)
+            continue;
+        const int dir = open_dir(r, step->node);
         if (dir >= 0)
-            finish(r, tree->dirs[i], dir);
+            finish(r, step->node, dir);
     }
-    free(fresh);
+}
+
+static enum err say_unwritten(const struct restore *r, enum err err, struct store_error *error)
+{
+    return err_say(error, err,
+                   "%.300s could not be written: %s. The restore is incomplete; make space there "
+                   "and run the command again%s.",
+                   r->dir, target_err_text(err),
+                   r->plan.journal.exists || r->replace ? "" : " with --overwrite");
+}
+
+static enum err restore_all(struct restore *r, struct store_error *error)
+{
+    struct restore_journal *journal = &r->plan.journal;
+    make_dirs(r);
+    enum err err = restore_files(r);
+    if (err == ERR_FAILED && r->piped)
+        err_say(error, err, "the backup is truncated. To finish the restore, repeat the command.");
+    else if (err != OK)
+        say_unwritten(r, err, error);
+    else
+        err = restore_finish_pipe(r, error);
+    const bool is_over = err == OK || err == ERR_USAGE;
+    /* Until the next run, the directories of a new tree stay closed to others. */
+    if (!is_over && journal->exists && journal->began_empty)
+        return err;
+    finish_dirs(r, false);
+    if (is_over && syncfs(r->top) != 0)
+        err = say_unwritten(r, err_from_errno(errno), error);
+    else if (is_over)
+        restore_journal_remove(journal, r->top);
+    finish_dirs(r, true);
+    return err;
+}
+
+static enum err say_unusable(const struct restore *r, struct store_error *error)
+{
+    const int number = errno;
+    return err_say(error, err_from_errno(number), "%.300s cannot be %s: %s.", r->dir,
+                   number == ENOENT ? "made" : "used", open_error(number));
+}
+
+static enum err make_plan(const struct restore *r, int top, bool writes, struct restore_plan *out,
+                          struct store_error *error)
+{
+    const struct plan_request request = {.chain = r->chain,
+                                         .goal = r->goal ? r->goal : r->chain,
+                                         .top = top,
+                                         .overwrite = r->replace,
+                                         .writes = writes};
+    if (plan_make(&request, out))
+        return OK;
+    plan_free(out);
+    return err_say(error, ERR_LOCKED, "another process is restoring into %.300s; wait for it.",
+                   r->dir);
+}
+
+static enum err follow_plan(struct restore *r, struct store_error *error)
+{
+    r->resumes = r->plan.journal.exists;
+    r->cursor = (struct dir_cursor){.top = r->top};
+    note_acl(r, r->top);
+    enum err err = restore_all(r, error);
+    if (err == OK && r->plan.strays)
+        tell_name(r, NULL, "", RESTORE_STRAYS);
+    dir_cursor_free(&r->cursor);
+    if (syncfs(r->top) != 0 && err == OK)
+        err = say_unwritten(r, err_from_errno(errno), error);
+    plan_free(&r->plan);
     return err;
 }
 
@@ -506,26 +596,13 @@ enum err restore_run(struct restore *r, struct store_error *error)
     bool made;
     snprintf(r->draft, sizeof r->draft, DRAFT "%d", (int)getpid());
     r->top = open_named_directory(r->dir, &made);
-    if (r->top < 0) {
-        int number = errno;
-        return err_say(error, err_from_errno(number), "%.300s cannot be %s: %s.", r->dir,
-                       number == ENOENT ? "made" : "used", open_error(number));
-    }
-    r->cursor = (struct dir_cursor){.top = r->top};
-    note_acl(r, r->top);
-    set_marker(r);
-    enum err err = restore_all(r);
-    dir_cursor_free(&r->cursor);
-    if (syncfs(r->top) != 0 && err == OK)
-        err = err_from_errno(errno);
+    if (r->top < 0)
+        return say_unusable(r, error);
+    enum err err = make_plan(r, r->top, true, &r->plan, error);
+    if (err == OK)
+        err = follow_plan(r, error);
     close(r->top);
-    if (err != OK)
-        return err_say(error, err,
-                       "%.300s could not be written: %s. The restore is incomplete; make space "
-                       "there and run the command again%s.",
-                       r->dir, target_err_text(err),
-                       r->marked || r->replace ? "" : " with --overwrite");
-    return restore_finish_pipe(r, error);
+    return err;
 }
 
 /* --- for replay.c --- */
@@ -542,11 +619,11 @@ void restore_tell(struct restore *r, const struct tree_node *node, const char *w
 
 enum err restore_inode(struct restore *r, struct tree_node *node, int dir, const char *name)
 {
-    const int made = make_file(node, dir, name);
-    if (made < 0)
-        return err_from_errno(errno);
+    struct filling f = {.restore = r, .node = node};
     if (S_ISREG(node->item.attr.mode))
-        return fill_file(r, node, made);
+        return filling_create(&f, dir, name) ? fill_file(r, &f) : err_from_errno(errno);
+    if (!make_special(node, dir, name))
+        return err_from_errno(errno);
     finish_name(r, node, dir, name);
     return OK;
 }
@@ -565,16 +642,9 @@ void restore_metadata_at(struct restore *r, const struct tree_node *node, int di
 
 uint64_t restore_total(const struct tree *tree)
 {
-    struct spans spans = {0};
     uint64_t total = 0;
-    for (uint32_t i = 0; i < tree->file_count; i++) {
-        spans_clear(&spans);
-        if (S_ISREG(tree->files[i]->item.attr.mode))
-            bt_spans(tree->files[i], &spans);
-        for (uint32_t k = 0; k < spans.count; k++)
-            total += spans.list[k].to - spans.list[k].from;
-    }
-    spans_free(&spans);
+    for (uint32_t i = 0; i < tree->file_count; i++)
+        total += data_bytes(tree->files[i]);
     return total;
 }
 
@@ -583,33 +653,35 @@ bool restore_is_into_empty(struct restore *r)
     int top = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (top < 0)
         return false;
-    name_marker(r);
-    bool empty = is_empty(top) || exists(top, r->marker);
+    bool empty =
+        plan_is_empty(top) || restore_journal_began_empty(top, r->goal ? r->goal : r->chain);
     close(top);
     return empty;
 }
 
-void restore_each_existing(struct restore *r, void (*each)(void *ctx, const char *path), void *ctx)
+/* False with errno. */
+static bool can_be_made(const char *path)
 {
-    const struct tree *tree = &r->chain->tree;
-    struct dir_cursor look = {.top = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-    char path[HOME_PATH_MAX];
-    if (look.top < 0)
-        return;
-    for (uint32_t i = 0; i < tree->file_count + tree->link_count; i++) {
-        struct tree_node node = {0};
-        if (i < tree->file_count) {
-            node = *tree->files[i];
-        } else {
-            node.dir = (struct tree_node *)(uintptr_t)tree->links[i - tree->file_count].dir;
-            node.name = tree->links[i - tree->file_count].name;
-        }
-        int dir = dir_cursor_open(&look, node.dir);
-        if (dir < 0 || !exists(dir, name_of(&node)))
-            continue;
-        print_path(&node, path, sizeof path);
-        each(ctx, path);
-    }
-    dir_cursor_free(&look);
-    close(look.top);
+    char name[NAME_MAX + 1];
+    const int above = open_named_parent(path, name);
+    if (above < 0)
+        return false;
+    const bool is_dangling = exists(above, name);
+    const bool can = !is_dangling && faccessat(above, ".", W_OK | X_OK, AT_EACCESS) == 0;
+    const int number = is_dangling ? ENOTDIR : errno;
+    close(above);
+    errno = number;
+    return can;
+}
+
+enum err restore_preview(const struct restore *r, bool is_new, struct restore_plan *out,
+                         struct store_error *error)
+{
+    const int top = is_new ? -1 : open_named(r->dir, O_RDONLY | O_DIRECTORY, 0);
+    if (top < 0 && !is_new && (errno != ENOENT || !can_be_made(r->dir)))
+        return say_unusable(r, error);
+    const enum err err = make_plan(r, top, false, out, error);
+    if (top >= 0)
+        close(top);
+    return err;
 }

@@ -15,6 +15,8 @@
 #include "admin/mounts.h"
 #include "backup/backup.h"
 #include "backup/restore.h"
+#include "cli/backup_choice.h"
+#include "cli/backup_files.h"
 #include "cli/backup_target.h"
 #include "cli/cli.h"
 #include "cli/labels.h"
@@ -93,13 +95,6 @@ static int find_secret(const struct arguments *arguments, bool makes, struct sea
 }
 
 /* --- listing and checking --- */
-
-static enum err read_shelf(const char *path, const struct backup_access *access, struct shelf *out,
-                           struct store_error *error)
-{
-    return access->offsite ? shelf_read_offsite(access->offsite, access->secret, out, error)
-                           : shelf_read(path, access->secret, out, error);
-}
 
 /* Marks and reports the backups that cannot be restored. Returns their number. */
 static uint32_t find_unusable(const struct shelf *shelf, struct seal_secret *secret, bool *unusable)
@@ -193,10 +188,15 @@ static int backup_list(const struct arguments *arguments, const struct backup_ac
 {
     struct shelf shelf;
     struct store_error error = {""};
-    enum err err = read_shelf(arguments->words[0], access, &shelf, &error);
+    enum err err = backup_read_shelf(arguments->words[0], access, &shelf, &error);
     if (err != OK)
         return complain_error(&error, err);
     shelf_warn(&shelf);
+    const char *volume = option_value(arguments, "--volume");
+    if (volume && (err = shelf_choose(&shelf, volume, &error)) != OK) {
+        shelf_free(&shelf);
+        return complain_error(&error, err);
+    }
     bool *unusable = zarray(shelf.count + 1, sizeof *unusable);
     uint32_t damaged = find_unusable(&shelf, access->secret, unusable) + damaged_files(&shelf);
     int code = damaged ? EXIT_DAMAGE : EXIT_DONE;
@@ -244,7 +244,7 @@ static int backup_check(const struct arguments *arguments, const struct backup_a
 {
     struct shelf shelf;
     struct store_error error = {""};
-    enum err err = read_shelf(arguments->words[0], access, &shelf, &error);
+    enum err err = backup_read_shelf(arguments->words[0], access, &shelf, &error);
     if (err != OK)
         return complain_error(&error, err);
     uint32_t locked = shelf.locked, withheld = shelf.withheld, damaged = damaged_files(&shelf);
@@ -270,152 +270,53 @@ static int backup_check(const struct arguments *arguments, const struct backup_a
     return print_checked(arguments, &c);
 }
 
-/* --- restoring --- */
+/* --- one backup --- */
 
-/* What is restored. */
-struct choice {
-    uint32_t backup;   /* on the shelf */
-    const char *newer; /* an unreadable file that may be the backup that was asked for; or NULL */
-};
-
-/* Files are not replaced with older ones than were asked for. */
-static int check_replace(const struct arguments *arguments, const struct shelf *shelf,
-                         const struct choice *choice)
+static int say_no_path(const char *only)
 {
-    const struct shelved *before = &shelf->list[choice->backup];
-    char when[TIME_TEXT_MAX];
-    if (!choice->newer || !option_given(arguments, "--overwrite"))
-        return EXIT_DONE;
-    return complain(
-        "%s cannot be read and may be the backup that you asked for, so no file was "
-        "replaced. To restore the one before it, %s %s",
-        choice->newer, shelf->offsite ? "give --at" : "name its file:",
-        shell_word(shelf->offsite ? time_print((uint64_t)before->begin.made, when) : before->path));
+    return complain("there is no '%s' in that backup; pactfs backup list shows its paths with "
+                    "--files",
+                    only);
 }
 
-/* An unreadable file of another folder may belong to the volume that was meant. */
-static int find_newer(const struct arguments *arguments, const struct shelf *shelf, uint64_t until,
-                      struct choice *choice)
-{
-    const struct shelved *chosen = &shelf->list[choice->backup];
-    for (uint32_t i = 0; i < shelf->unreadable_count; i++) {
-        const struct unreadable *file = &shelf->unreadable[i];
-        bool beside = shelf_same_folder(file->path, chosen->path);
-        if (!beside && !option_given(arguments, "--volume"))
-            return complain("%s may be a backup of another volume than '%s'; say which volume you "
-                            "mean with --volume NAME, or name its folder",
-                            file->path, chosen->name);
-        if (!beside || !shelf_may_be_newer(file, chosen) ||
-            (file->number && (uint64_t)file->made > until))
-            continue;
-        if (file->withheld) /* OF1 */
-            return complain("%s is newer, and cannot be read. Nothing was restored; --at chooses "
-                            "an earlier backup",
-                            file->path);
-        choice->newer = file->path;
-    }
-    return EXIT_DONE;
-}
-
-/* A target does not know which branch of a history has survived. */
-static void warn_of_other_histories(const struct shelf *shelf, uint32_t chosen)
+static int say_older(const struct chain *chain, const char *newer)
 {
     char when[TIME_TEXT_MAX];
-    for (uint32_t i = 0; i < chosen; i++) {
-        const struct shelved *other = &shelf->list[i];
-        if (!shelf_ends_history(shelf, i, chosen + 1))
-            continue;
-        fprintf(stderr,
-                "pactfs: warning: backup %u ends another history, and may have changes that backup "
-                "%u lacks. To restore it instead, %s %s\n",
-                other->begin.number, shelf->list[chosen].begin.number,
-                shelf->offsite ? "give --at" : "name its file:",
-                shell_word(shelf->offsite ? time_print((uint64_t)other->begin.made, when)
-                                          : other->path));
-    }
+    complain("this is the backup of %s; %s cannot be read and may be newer",
+             time_print((uint64_t)archive_begin(chain->archives[0])->made, when), newer);
+    return EXIT_DAMAGE;
 }
 
-/* After an interrupted run, no later backup lists the snapshots that it has saved. */
-static bool may_be_meant(const struct arguments *arguments, const struct shelved *one)
+/* --- listing files --- */
+
+static void ignore_torn(void *, struct tree_node *)
 {
-    const char *snapshot = option_value(arguments, "--snapshot");
-    return !one->begin.snapshot || (snapshot && strcmp(one->snapshot, snapshot) == 0);
 }
 
-/* The newest backup that --volume, --snapshot and --at mean. */
-static int choose(const struct arguments *arguments, struct shelf *shelf, struct choice *out)
+static int list_files_of(const struct arguments *arguments, struct chain *chain,
+                         const struct restore_origin *origin, const char *newer)
 {
-    uint64_t at = UINT64_MAX;
-    const char *moment = option_value(arguments, "--at");
-    char when[TIME_TEXT_MAX];
     struct store_error error = {""};
-    if (shelf_choose(shelf, option_value(arguments, "--volume"), &error) != OK)
-        return complain("%s", error.text);
-    if (moment && refuses_local_time(moment))
-        return EXIT_USAGE;
-    if (moment && !time_parse(moment, time_now(), &at)) {
-        complain("'%s' is not a time; write it like '2026-12-21 09:30' or '2d ago'", moment);
-        return EXIT_USAGE;
-    }
-    uint32_t i = shelf->count;
-    while (i > 0 && (!may_be_meant(arguments, &shelf->list[i - 1]) ||
-                     (uint64_t)shelf->list[i - 1].begin.made > at))
-        i--;
-    if (i == 0 && !moment)
-        return complain("the first backup was interrupted, and has saved only snapshots; finish it "
-                        "with pactfs backup create, or restore one with --snapshot NAME");
-    if (i == 0)
-        return complain("there is no backup of that time; the earliest is from %s",
-                        time_print((uint64_t)shelf->list[0].begin.made, when));
-    out->backup = i - 1;
-    warn_of_other_histories(shelf, out->backup);
-    return find_newer(arguments, shelf, at, out);
+    const char *only = option_given(arguments, "--only") ? option_value(arguments, "--only") : "";
+    enum err err = bt_reach(&chain->tree, only);
+    if (err == ERR_NOENT)
+        return say_no_path(only);
+    if (err != OK)
+        err_say(&error, err, "the backup is damaged: some of its files are missing");
+    else if (!origin->shelf)
+        err = chain_finish_pipe(chain, ignore_torn, NULL, &error);
+    backup_print_files(arguments, chain, only, err == OK && !newer);
+    if (err != OK)
+        complain_error(&error, err);
+    return newer ? say_older(chain, newer) : err == OK ? EXIT_DONE : EXIT_DAMAGE;
 }
 
-static enum err open_restorable(const struct shelf *shelf, uint32_t i, struct seal_secret *secret,
-                                struct chain *out, struct store_error *error)
+static int backup_list_files(const struct arguments *arguments, const struct backup_access *access)
 {
-    enum err err = chain_open(shelf, i, secret, out, error);
-    if (err != OK || shelf_restorability(shelf, i, secret) != NOT_RESTORABLE)
-        return err;
-    chain_free(out);
-    return err_say(error, ERR_CORRUPT, "%.300s %s.", shelf->list[i].path, shelf->list[i].flaw);
+    return backup_use_chosen(arguments, access, list_files_of);
 }
 
-/* OF1 */
-static bool needs_withheld(const struct shelf *shelf, uint32_t i, struct store_error *error)
-{
-    uint32_t first;
-    if (shelf_chain(shelf, i, &first, NULL) == OK)
-        return false;
-    const struct shelved *oldest = &shelf->list[first];
-    for (const struct unreadable *file = shelf->unreadable;
-         file < shelf->unreadable + shelf->unreadable_count; file++)
-        if (file->withheld && file->number + 1 == oldest->begin.number &&
-            shelf_same_folder(file->path, oldest->path))
-            return err_say(error, ERR_FAILED,
-                           "%.300s needs backup %u, which the server does not send.", oldest->path,
-                           file->number) != OK;
-    return false;
-}
-
-/* Opens the chosen backup or, if that is damaged, the newest earlier one that opens. The error is
- * that of the chosen one. */
-static enum err open_or_earlier(const struct shelf *shelf, struct seal_secret *secret,
-                                struct choice *choice, struct chain *out, struct store_error *error)
-{
-    if (needs_withheld(shelf, choice->backup, error))
-        return ERR_FAILED;
-    enum err err = open_restorable(shelf, choice->backup, secret, out, error);
-    for (uint32_t i = choice->backup; err != OK && i-- > 0;) {
-        if (shelf->list[i].begin.snapshot || open_restorable(shelf, i, secret, out, NULL) != OK)
-            continue;
-        fprintf(stderr, "pactfs: %s\n", error->text);
-        *choice = (struct choice){.backup = i, .newer = shelf->list[choice->backup].path};
-        return OK;
-    }
-    return err;
-}
+/* --- restoring --- */
 
 static void on_trouble(void *ctx, const char *path, const char *what)
 {
@@ -443,6 +344,8 @@ static void print_restored(const struct arguments *arguments, const struct resto
             "{s:b, s:I, s:I, s:I, s:I, s:I}", "ok", complete, "files", (json_int_t)r->files,
             "bytes", (json_int_t)r->bytes, "troubles", (json_int_t)r->troubles, "other_owners",
             (json_int_t)r->strangers, "attributes_lost", (json_int_t)r->attributes);
+        json_object_set_new(restored, "resumed_files", json_number(r->resumed_files));
+        json_object_set_new(restored, "resumed_bytes", json_number(r->resumed_bytes));
         if (r->snapshots)
             json_object_set_new(restored, "snapshots", json_number(r->snapshots));
         print_json(restored);
@@ -450,6 +353,10 @@ static void print_restored(const struct arguments *arguments, const struct resto
     }
     printf("restored %llu files with %s of data in %s\n", (unsigned long long)r->files,
            print_bytes(r->bytes, bytes, sizeof bytes), r->dir);
+    if (r->resumed_files || r->resumed_bytes)
+        printf("%llu files and %s had arrived in an earlier run\n",
+               (unsigned long long)r->resumed_files,
+               print_bytes(r->resumed_bytes, bytes, sizeof bytes));
     if (r->snapshots)
         printf("restored %llu snapshots\n", (unsigned long long)r->snapshots);
     if (r->strangers)
@@ -477,15 +384,18 @@ static int restore_from(const struct arguments *arguments, struct chain *chain,
                         .ctx = &told};
     enum err err = bt_reach(&chain->tree, only ? only : "");
     if (err == ERR_NOENT)
-        return complain("there is no '%s' in that backup", only);
+        return say_no_path(only);
     if (err != OK) {
         complain("the backup is damaged: some of its files are missing");
         r.troubles++;
     }
-    if (dry_run(arguments))
-        return r.troubles ? EXIT_FAILED : restore_dry_run(arguments, &r);
-    if (restore_check_not_between(r.dir) != EXIT_DONE ||
-        restore_volume_create(arguments, &r) != EXIT_DONE)
+    if (restore_check_not_between(r.dir) != EXIT_DONE)
+        return EXIT_FAILED;
+    if (dry_run(arguments)) {
+        const int code = r.troubles ? EXIT_FAILED : restore_dry_run(arguments, &r);
+        return newer ? say_older(chain, newer) : code;
+    }
+    if (restore_volume_create(arguments, &r) != EXIT_DONE)
         return EXIT_FAILED;
     bool applies, settings_lost = restore_volume_begin(arguments, &r, &applies) != EXIT_DONE;
     bool snapshots_lost = false;
@@ -510,74 +420,16 @@ static int restore_from(const struct arguments *arguments, struct chain *chain,
     if (metadata_lost)
         complain("some owners or extended attributes were not restored; restore as root, to a file "
                  "system that has them");
-    if (!newer)
-        return r.troubles || metadata_lost || settings_lost ? EXIT_FAILED : EXIT_DONE;
-    char when[TIME_TEXT_MAX];
-    complain("this is the backup of %s; %s cannot be read and may be newer",
-             time_print((uint64_t)archive_begin(chain->archives[0])->made, when), newer);
-    return EXIT_DAMAGE;
-}
-
-static int restore_from_shelf(const struct arguments *arguments, const struct backup_access *access)
-{
-    struct shelf shelf;
-    struct chain chain;
-    struct choice choice = {0};
-    struct store_error error = {""};
-    struct stat st;
-    const char *path = arguments->words[0];
-    bool one_file = !access->offsite && stat(path, &st) == 0 && !S_ISDIR(st.st_mode) &&
-                    !option_given(arguments, "--at") && !option_given(arguments, "--volume");
-    if ((one_file ? shelf_read_file(path, access->secret, &shelf, &choice.backup, &error)
-                  : read_shelf(path, access, &shelf, &error)) != OK)
-        return complain("%s", error.text);
-    shelf_warn(&shelf);
-    int code = one_file ? EXIT_DONE : choose(arguments, &shelf, &choice);
-    const char *snapshot = option_value(arguments, "--snapshot");
-    struct restore_origin origin = {&shelf, choice.backup, access->secret};
-    if (code == EXIT_DONE && snapshot)
-        code = restore_choose_snapshot(&origin, snapshot);
-    choice.backup = origin.backup;
-    if (code == EXIT_DONE &&
-        (one_file || snapshot
-             ? open_restorable(&shelf, choice.backup, access->secret, &chain, &error)
-             : open_or_earlier(&shelf, access->secret, &choice, &chain, &error)) != OK) {
-        code = complain("%s %s", error.text,
-                        offsite_failure(shelf.offsite) || shelf.withheld || snapshot
-                            ? "Nothing was restored"
-                        : one_file ? "To restore another backup, name its file or give --at"
-                                   : "No earlier backup there can be restored");
-    } else if (code == EXIT_DONE) {
-        code = check_replace(arguments, &shelf, &choice);
-        origin.backup = choice.backup;
-        if (code == EXIT_DONE)
-            code = restore_from(arguments, &chain, &origin, choice.newer);
-        chain_free(&chain);
-    }
-    shelf_free(&shelf);
-    return code;
+    if (newer)
+        return say_older(chain, newer);
+    return r.troubles || metadata_lost || settings_lost ? EXIT_FAILED : EXIT_DONE;
 }
 
 static int backup_restore(const struct arguments *arguments, const struct backup_access *access)
 {
-    struct chain chain;
-    struct store_error error = {""};
     if (backup_check_local(arguments->words[1]) != EXIT_DONE)
         return EXIT_USAGE;
-    if (strcmp(arguments->words[0], "-") != 0)
-        return restore_from_shelf(arguments, access);
-    if (option_given(arguments, "--at") || option_given(arguments, "--volume") ||
-        option_given(arguments, "--snapshot")) {
-        complain("--at, --snapshot and --volume choose among the backups of a directory; standard "
-                 "input has "
-                 "only one");
-        return EXIT_USAGE;
-    }
-    if (chain_open_pipe(dup(STDIN_FILENO), access->secret, &chain, &error) != OK)
-        return complain("%s", error.text);
-    int code = restore_from(arguments, &chain, &(struct restore_origin){.shelf = NULL}, NULL);
-    chain_free(&chain);
-    return code;
+    return backup_use_chosen(arguments, access, restore_from);
 }
 
 /* --- creating --- */
@@ -671,7 +523,9 @@ static int with_target(const struct arguments *arguments, const char *target,
 
 int command_backup_list(const struct arguments *arguments)
 {
-    return with_target(arguments, arguments->words[0], backup_list);
+    const bool of_files = option_given(arguments, "--files") || option_given(arguments, "--only") ||
+                          option_given(arguments, "--at") || option_given(arguments, "--snapshot");
+    return with_target(arguments, arguments->words[0], of_files ? backup_list_files : backup_list);
 }
 
 int command_backup_verify(const struct arguments *arguments)

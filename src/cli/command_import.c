@@ -195,6 +195,7 @@ static int fill(struct import *im)
     im->stream.source = &im->source;
     im->restore = (struct restore){.dir = im->target.dir,
                                    .piped = true,
+                                   .never_resumed = true,
                                    .trouble = on_trouble,
                                    .progress = on_progress,
                                    .ctx = im};

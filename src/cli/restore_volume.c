@@ -12,14 +12,13 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "admin/dry_run.h"
 #include "admin/resolve.h"
 #include "admin/wait.h"
 #include "backup/settings.h"
 #include "cli/cli.h"
+#include "cli/restore_preview.h"
 #include "core/contract/contract.h"
 #include "io/json.h"
-#include "io/json_name.h"
 
 /* NULL: the backup is of a release before 0.4. */
 static json_t *settings_of(const struct restore *r)
@@ -170,12 +169,6 @@ int restore_volume_finish(const struct restore *r)
     return code;
 }
 
-static void note_existing(void *ctx, const char *path)
-{
-    json_array_append_new(ctx, json_name(path));
-    printf("exists: %s\n", path);
-}
-
 static bool has_named(const json_t *rows, const char *name)
 {
     for (size_t i = 0; i < json_array_size(rows); i++)
@@ -222,29 +215,25 @@ static int preview_create(const struct arguments *arguments, const char *name, c
 int restore_dry_run(const struct arguments *arguments, struct restore *r)
 {
     struct place place;
+    struct restore_plan plan;
+    struct store_error error = {""};
     const char *name = volume_to_create(arguments, r);
-    json_t *settings = fitted_settings(r, name ? cell_home_look(arguments) : NULL, true);
-    if (check_create(name, settings, r->dir) != EXIT_DONE) {
-        json_decref(settings);
+    json_auto_t *settings = fitted_settings(r, name ? cell_home_look(arguments) : NULL, true);
+    if (check_create(name, settings, r->dir) != EXIT_DONE)
         return EXIT_FAILED;
-    }
     bool applies = settings && wants_settings(arguments) &&
                    (option_given(arguments, "--create") ||
                     (backup_place_mounted(r->dir, &place) && restore_is_into_empty(r)));
-    json_t *existing = json_array();
-    restore_each_existing(r, note_existing, existing);
-    size_t taken = json_array_size(existing);
-    size_t names = (size_t)r->chain->tree.file_count + r->chain->tree.link_count;
     if (applies)
         output_lines(stdout, answer_text(settings, "contract"));
-    if (preview_create(arguments, name, answer_text(settings, "contract")) != EXIT_DONE) {
-        json_decref(existing);
-        json_decref(settings);
+    if (preview_create(arguments, name, answer_text(settings, "contract")) != EXIT_DONE)
         return EXIT_FAILED;
-    }
-    return dry_run_report(
-        arguments, json_pack("{s:o, s:o?}", "existing", existing, "settings", settings),
-        "add %zu files to %s, and %s %zu that exist%s", names - taken, r->dir,
-        r->replace ? "replace" : "keep", taken,
-        applies ? "; the volume would get the backup's contract, quotas and labels" : "");
+    const enum err err = restore_preview(r, name != NULL, &plan, &error);
+    if (err != OK)
+        return complain_error(&error, err);
+    if (applies) /* the journal may be that of the first snapshot */
+        plan.strays = 0;
+    const int code = restore_print_plan(arguments, r, &plan, settings, applies);
+    plan_free(&plan);
+    return code;
 }

@@ -27,7 +27,7 @@ fuzz_targets = {
   'unsaved': [mount_dep, '100000'], 'backup_keys': [core_dep, '20000'], 'events': [core_dep, '100000'],
   'dashboard': [doors_dep, '200000'], 'byzantine': [sim_dep, '200000'],
   'figures': [core_dep, '200000'], 'wire': [wire_samples_dep, '1000000'], 'where': [cell_dep, '100000'],
-  'tree': [tree_dep, '50000'],
+  'tree': [tree_dep, '50000'], 'restore_journal': [core_dep, '50000'],
 }
 foreach name, about : fuzz_targets
   exe = executable(name + '_fuzz', name + '.c', 'driver.c', dependencies: about[0])

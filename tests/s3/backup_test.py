@@ -48,6 +48,7 @@ class Relay(s3_server.Handler):
         if self.server.after() == 'hang up':
             self.close_connection = True
             return
+        self.server.bytes_sent += len(data)
         self.send(answer.status, data, [pair for pair in answer.getheaders() if pair[0].lower().startswith(('x-amz', 'content-range'))])
 
     do_GET = do_PUT = do_DELETE = serve
@@ -287,6 +288,39 @@ class Faults(Bucket):
         self.backup('verify', code=4)
         self.assertIn('everything', self.create().stdout)
         self.assertTrue(self.restored() == self.data)
+
+    def test_listing_files_downloads_no_data(self):
+        self.key = '--key', self.path('key')
+        for name in 'first', 'second':
+            site.write(f'{self.mount}/{name}', os.urandom(6 << 20))
+            self.create()
+        self.heal()
+        self.proxy.bytes_sent = 0
+        self.assertEqual([one['path'] for one in self.local.json('backup', 'list', *self.target(), '--files')['files']], ['file', 'first', 'second'])
+        self.assertLess(self.proxy.bytes_sent, 200_000)
+
+    def test_a_restore_resumes_within_a_file(self):
+        """Whose data lies in two backups. It is killed twice, and refused once."""
+        self.change(48 << 20)
+        self.create()
+        with open(f'{self.mount}/file', 'r+b') as file:
+            for offset in range(5, 48, 6):
+                file.seek(offset << 20)
+                file.write(os.urandom(1 << 20))
+        self.create()
+        out, children = self.path('out'), []
+        for kills in True, False, True:
+            self.proxy.bytes_sent = 0
+            self.proxy.before = lambda _, kills=kills: self.proxy.bytes_sent > 14 << 20 and (kills and children[-1].kill() or DENIED)
+            children.append(subprocess.Popen([self.program, 'backup', 'restore', *self.target(), out], stderr=subprocess.DEVNULL))
+            self.assertEqual(children[-1].wait(harness.PATIENCE_S), -9 if kills else 1)
+            self.assertFalse(os.path.exists(f'{out}/file'))
+        self.heal()
+        self.proxy.bytes_sent = 0
+        resumed = self.local.json('backup', 'restore', *self.target(), out)['resumed_bytes']
+        self.assert_same(self.mount, out)
+        self.assertGreater(resumed, 32 << 20)
+        self.assertLess(self.proxy.bytes_sent, (48 + 10 << 20) - resumed)
 
     def interrupt(self, parts):
         """Kills a backup when it begins another part after so many."""

@@ -13,6 +13,11 @@
     FLAG("--endpoint", "URL", "for s3://: the S3 service"),                       \
         FLAG("--region", "REGION", "for s3://: the region (default: us-east-1)"), \
         FLAG("--keys", "FILE|-", "for s3://: the access keys, as in pactfs s3 create")
+#define CHOICE                                                                   \
+    FLAG("--at", "TIME", "the last backup made by then, instead of the newest"), \
+        FLAG("--snapshot", "NAME", "the files of this snapshot in the backup"),  \
+        FLAG("--only", "PATH", "only this file or directory"),                   \
+        FLAG("--volume", "NAME", "which volume, by name, folder or start of its UUID")
 
 static bool is_piped(const struct arguments *arguments)
 {
@@ -22,9 +27,13 @@ static bool is_piped(const struct arguments *arguments)
 static const struct verb verbs[] = {
     {.name = "list show",
      .words = "TARGET",
-     .summary = "list the backups in a directory or in S3",
-     .flags = FLAGS(ENCRYPTION, BUCKET),
-     .examples = "pactfs backup list /media/usb/backups",
+     .summary = "list the backups in a directory or in S3, or their files",
+     .text = "The options choose a backup as for restore. --at, --snapshot and --only imply "
+             "--files.",
+     .flags = FLAGS(FLAG("--files", NULL, "list the files of the newest backup"), CHOICE,
+                    ENCRYPTION, BUCKET),
+     .examples = "pactfs backup list /media/usb/backups\n"
+                 "pactfs backup list /media/usb/backups --only thesis --at '2d ago'",
      .run = command_backup_list},
     {.name = "create",
      .words = "[VOLUME] TARGET|-",
@@ -58,15 +67,12 @@ static const struct verb verbs[] = {
              "gets the "
              "saved contract, quotas, labels and snapshots.\n"
              "Exit code 4: an older backup was restored, because a newer one cannot be read.",
-     .flags = FLAGS(FLAG("--at", "TIME", "the last backup made by then, instead of the newest"),
-                    FLAG("--snapshot", "NAME", "the files of this snapshot in the backup"),
-                    FLAG("--only", "PATH", "only this file or directory"),
-                    FLAG("--volume", "NAME", "which volume, by name, folder or start of its UUID"),
-                    OVERWRITE("overwrite existing files; otherwise they stay"),
-                    FLAG("--create", "NAME", "first create this volume, and mount it at DIR"),
-                    FLAG("--files-only", NULL, "restore no contract, quotas, labels or snapshots"),
-                    ENCRYPTION, BUCKET,
-                    FLAG("--dry-run", NULL, "list the files that already exist in DIR")),
+     .flags =
+         FLAGS(CHOICE, OVERWRITE("overwrite existing files; otherwise they stay"),
+               FLAG("--create", "NAME", "first create this volume, and mount it at DIR"),
+               FLAG("--files-only", NULL, "restore no contract, quotas, labels or snapshots"),
+               ENCRYPTION, BUCKET,
+               FLAG("--dry-run", NULL, "list the files that exist in DIR, or cannot be restored")),
      .examples = "pactfs backup restore /media/usb/backups ~/restored --only thesis --at '2d ago'\n"
                  "pactfs backup restore /media/usb/backups ~/work --create work",
      .run = command_backup_restore},

@@ -80,8 +80,10 @@ void archive_back(struct archive *archive);
 enum err archive_seek_end(struct archive *archive);
 /* Reads where the frames are; then goes to the first DATA. As archive_seek_end. */
 enum err archive_index(struct archive *archive);
-/* Likewise, after archive_next has met damage. CORRUPT also if that lies before the first DATA. */
-enum err archive_index_after_damage(struct archive *archive);
+/* After it: goes back to the BEGIN, for archive_next to give the metadata. */
+enum err archive_rewind(struct archive *archive);
+/* After it: has all metadata been given? So that is known without reading a frame of data. */
+bool archive_is_past_metadata(const struct archive *archive);
 /* In place of archive_index, for an interrupted upload: it ends with the frames that its checkpoint
  * describes. CORRUPT: that is of another backup, or of another size than the input. */
 enum err archive_index_by(struct archive *archive, struct archive *checkpoint);
@@ -90,10 +92,15 @@ const uint64_t *archive_again(const struct archive *archive, uint32_t *count);
 /* Passes over frames that have nothing but data of inodes before this one, where the index is
  * known and that saves something. */
 enum err archive_skip_to(struct archive *archive, uint64_t ino);
+/* Likewise, and over most frames with data of this inode before `offset`. It reads a few of them to
+ * find the place. */
+enum err archive_skip_within(struct archive *archive, uint64_t ino, uint64_t offset);
 /* After CORRUPT or IO: goes on behind the damaged frame. CORRUPT: it is not known where. */
 enum err archive_pass_damage(struct archive *archive);
 /* May a frame that was passed over as damaged have held data of this inode? */
 bool archive_lost_data(const struct archive *archive, uint64_t ino);
+/* Has the input ended, without a trailer? Reads on. */
+bool archive_is_cut_off(struct archive *archive);
 /* After END: does more than the trailer follow, such as a second backup? Reads on. */
 bool archive_has_more(struct archive *archive);
 

@@ -430,11 +430,14 @@ enum err archive_index(struct archive *a)
     return err == OK ? go_to(a, a->offsets[first], first) : err;
 }
 
-enum err archive_index_after_damage(struct archive *a)
+enum err archive_rewind(struct archive *a)
 {
-    const uint64_t next = a->number;
-    const enum err err = archive_index(a);
-    return err == OK && (next <= frame_of(a, 1) || next > a->frame_count) ? ERR_CORRUPT : err;
+    return go_to(a, a->offsets[0], 0);
+}
+
+bool archive_is_past_metadata(const struct archive *a)
+{
+    return a->offsets && !a->again && !a->left.len && a->number >= frame_of(a, 1);
 }
 
 enum err archive_index_by(struct archive *a, struct archive *checkpoint)
@@ -465,6 +468,44 @@ enum err archive_skip_to(struct archive *a, uint64_t ino)
     return go_to(a, a->offsets[frame], frame);
 }
 
+/* The offset of the frame's first data. CORRUPT also if that is not of this inode. */
+static enum err probe(struct archive *a, uint32_t frame, uint64_t ino, uint64_t *offset)
+{
+    struct backup_record record;
+    enum err err = go_to(a, a->offsets[frame], frame);
+    if (err == OK)
+        err = archive_next(a, &record);
+    if (err != OK)
+        return err;
+    archive_back(a);
+    *offset = record.offset;
+    return record.kind == BACKUP_DATA && record.ino == ino ? OK : ERR_CORRUPT;
+}
+
+/* The index has no offsets. A frame of a file without holes has ARCHIVE_FRAME bytes of it, so the
+ * first guess is right; otherwise this bisects. */
+enum err archive_skip_within(struct archive *a, uint64_t ino, uint64_t offset)
+{
+    uint32_t low = frame_of(a, ino), high = frame_of(a, ino + 1), probed = 0;
+    for (uint64_t low_at = 0; high > low + 1 && offset - low_at >= 2 * (uint64_t)ARCHIVE_FRAME;) {
+        const uint64_t guess = low + (offset - low_at) / ARCHIVE_FRAME;
+        uint64_t at = 0;
+        probed = guess < high ? (uint32_t)guess : low + (high - low) / 2;
+        const enum err err = probe(a, probed, ino, &at);
+        if (err == ERR_FAILED)
+            return err;
+        if (err == OK && at <= offset) {
+            low = probed;
+            low_at = at;
+        } else {
+            high = probed;
+        }
+    }
+    if (!probed)
+        return archive_skip_to(a, ino);
+    return probed == low ? OK : go_to(a, a->offsets[low], low);
+}
+
 enum err archive_pass_damage(struct archive *a)
 {
     if (!a->offsets || a->number > a->frame_count)
@@ -485,6 +526,11 @@ bool archive_lost_data(const struct archive *a, uint64_t ino)
             break;
     }
     return false;
+}
+
+bool archive_is_cut_off(struct archive *a)
+{
+    return fill(a, 1) != OK || a->in.len == a->in.at;
 }
 
 bool archive_has_more(struct archive *a)
