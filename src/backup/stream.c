@@ -44,7 +44,9 @@ static enum err write_held(struct backup_stream *s, uint64_t at)
     struct archive_out *out = NULL;
     struct save last = s->save;
     enum err err = archive_create(
-        &(struct archive_out_options){.fd = s->fd, .write = source_write, .ctx = s->source}, &out);
+        &(struct archive_out_options){
+            .fd = s->fd, .is_transient = true, .write = source_write, .ctx = s->source},
+        &out);
     if (err == OK)
         err = archive_put(out, &(struct backup_record){.kind = BACKUP_BEGIN, .begin = begin});
     s->save = save_since(s, out);

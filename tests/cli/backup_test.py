@@ -161,6 +161,14 @@ class Backup(volume.Case):
         subprocess.run([sys.executable, f'{self.target}/unpack.py', os.path.dirname(self.files()[0]), where], check=True)
         self.same(state, where)
 
+    def test_compression_goes_on_after_random_data(self):
+        self.up()
+        chance = random.Random(1)
+        write(f'{self.mount}/mixed', chance.randbytes(3 << 20) + chance.randbytes(2 << 20).hex().encode())
+        self.backup()
+        self.assertLess(os.path.getsize(self.files()[0]), 5.5 * (1 << 20))
+        self.same(self.state(), self.restore())
+
     def test_part_beside_others(self):
         """One file or directory; what is there stays, unless it is to be replaced."""
         self.up()

@@ -28,6 +28,7 @@ struct archive_out_options {
     int fd;                     /* stays the caller's */
     struct seal_secret *secret; /* NULL: it is not sealed */
     const uint8_t *like;        /* as seal_make */
+    bool is_transient;          /* this process reads it at once, so it is not compressed */
     /* Writes all of it; NULL: write(2). */
     enum err (*write)(void *ctx, int fd, struct bytes bytes);
     void *ctx;

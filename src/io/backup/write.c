@@ -11,14 +11,16 @@
 #include "core/base/grow.h"
 #include "io/backup/private.h"
 
-#define LEVEL 3 /* of zstd: its own choice between speed and size */
+#define LEVEL       3 /* of zstd: its own choice between speed and size */
+#define PROBE_LEVEL 1 /* gives up on random data much sooner, and still codes the entropy */
 
 struct archive_out {
     int fd;
     enum err (*write)(void *ctx, int fd, struct bytes bytes);
     void *ctx;
     enum err err;
-    bool sealed, in_data, in_end;
+    bool sealed, is_transient, in_data, in_end;
+    bool was_random; /* the last frame has not shrunk */
     struct seal seal;
     ZSTD_CCtx *zstd;
     struct arena arena;
@@ -58,9 +60,9 @@ enum err archive_create(const struct archive_out_options *options, struct archiv
     out->write = options->write ? options->write : write_here;
     out->ctx = options->ctx;
     out->sealed = options->secret != NULL;
+    out->is_transient = options->is_transient;
     arena_init(&out->arena);
     out->zstd = allocated(ZSTD_createCCtx());
-    ZSTD_CCtx_setParameter(out->zstd, ZSTD_c_compressionLevel, LEVEL);
     ZSTD_CCtx_setParameter(out->zstd, ZSTD_c_checksumFlag, 1);
     enum err err = OK;
     if (options->secret)
@@ -114,22 +116,38 @@ static void note_frame(struct archive_out *out, uint64_t length)
     out->reached = out->put;
 }
 
-/* Behind what was compressed there is room for its box. */
-static enum err write_frame(struct archive_out *out)
+/* Into `packed`. Returns the length, or an error of zstd. */
+static size_t compress_at(struct archive_out *out, struct bytes plain, int level)
 {
-    size_t most = ZSTD_compressBound(out->used), need = 2 * most + BOX_LENGTH + SEAL_TAG;
+    ZSTD_CCtx_setParameter(out->zstd, ZSTD_c_compressionLevel, level);
+    const size_t len = ZSTD_compress2(out->zstd, out->packed, ZSTD_compressBound(plain.len),
+                                      plain.data, plain.len);
+    out->was_random = len >= plain.len - plain.len / 256;
+    return len;
+}
+
+/* Data that is compressed or encrypted already comes in long runs. */
+static size_t compress(struct archive_out *out, struct bytes plain)
+{
+    if (out->is_transient)
+        return compress_at(out, plain, ZSTD_minCLevel());
+    const size_t len = out->was_random ? compress_at(out, plain, PROBE_LEVEL) : 0;
+    return out->was_random ? len : compress_at(out, plain, LEVEL);
+}
+
+/* Behind what was compressed there is room for its box. */
+static enum err write_plain(struct archive_out *out, struct bytes plain)
+{
+    size_t most = ZSTD_compressBound(plain.len), need = 2 * most + BOX_LENGTH + SEAL_TAG;
     uint64_t before = out->written;
-    if (!out->used)
-        return OK;
     if (out->packed_room < need) {
         free(out->packed);
         out->packed = allocated(malloc(need));
         out->packed_room = need;
     }
     uint8_t *frame = out->packed, *box = frame + most + BOX_LENGTH;
-    size_t len = ZSTD_compress2(out->zstd, frame, most, out->plain, out->used);
+    size_t len = compress(out, plain);
     enum err err = ZSTD_isError(len) ? ERR_IO : OK;
-    out->used = 0;
     if (err == OK && !out->sealed)
         err = write_all(out, frame, len);
     if (err == OK && out->sealed) {
@@ -144,16 +162,25 @@ static enum err write_frame(struct archive_out *out)
     return err;
 }
 
+static enum err write_frame(struct archive_out *out)
+{
+    const struct bytes plain = {out->plain, out->used};
+    out->used = 0;
+    return plain.len ? write_plain(out, plain) : OK;
+}
+
 static enum err add(struct archive_out *out, const struct backup_record *record)
 {
+    arena_reset(&out->arena);
     struct bytes bytes = backup_encode(record, &out->arena);
+    if (!out->used && bytes.len >= ARCHIVE_FRAME) /* a frame by itself needs no copy */
+        return write_plain(out, bytes);
     if (out->room < out->used + bytes.len) {
         out->room = 2 * (out->used + bytes.len);
         out->plain = allocated(realloc(out->plain, out->room));
     }
     memcpy(out->plain + out->used, bytes.data, bytes.len);
     out->used += bytes.len;
-    arena_reset(&out->arena);
     return out->used >= ARCHIVE_FRAME ? write_frame(out) : OK;
 }
 
