@@ -123,6 +123,7 @@ class Operate(site.Case):
         self.take('systemctl start')
         self.take('systemctl enable')
         alpha.shell('pactfs backup create ' + pathlib.Path(self.path('etc/pactfs/backup-work.conf')).read_text().removeprefix('ARGUMENTS='))
+        self.assertIn('thesis/b.txt', self.one(alpha, 'pactfs backup list'))
         self.one(alpha, 'pactfs backup restore')
         self.assertEqual(sorted(os.listdir(self.path('restored/thesis'))), ['a.txt', 'b.txt'])
         self.left = ['\n'.join(self.left)]  # they share a variable
