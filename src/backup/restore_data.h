@@ -7,9 +7,6 @@
 
 #include "backup/restore.h"
 
-/* Of a larger file, the journal notes each part of this size. */
-#define RESTORE_PART (UINT64_C(1) << 20)
-
 /* Zero, but for the first two members. */
 struct filling {
     struct restore *restore;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * restore_journal.h: the journal of a restore (core/backup/receipts.h), as a file in the destination, and
- * the checks of what it claims.
+ * restore_journal.h: the journal of a restore (core/backup/receipts.h), as a file in the
+ * destination, and the checks of what it claims.
  *
  * Invariants
  *   AV1  Data counts as arrived only if it is read again and has the journal's checksum. So nothing
@@ -17,7 +17,7 @@
 #include "backup/chain.h"
 #include "core/backup/receipts.h"
 
-#define RESTORE_PREFIX           ".pactfs-restore-" /* of all names that a restore makes for itself */
+#define RESTORE_PREFIX           ".pactfs-restore-" /* begins all names of the restore's own */
 #define RESTORE_JOURNAL_NAME_MAX 80u
 
 struct restore_journal {
@@ -34,7 +34,8 @@ struct restore_journal {
 };
 
 /* Reads the journal in `top` (-1: there is no such directory) for the reached tree of `chain`. All
- * backups of a volume share it. restore_journal_close follows. False: another process has it (AV3). */
+ * backups of a volume share it. restore_journal_close follows. False: another process has it
+ * (AV3). */
 bool restore_journal_open(struct restore_journal *j, int top, const struct chain *chain,
                           bool writes);
 /* Unless it exists. If that fails, the restore goes on without a journal. */
@@ -61,6 +62,9 @@ enum arrival restore_journal_check(struct restore_journal *j, const struct recei
                                    const char *name, const struct stat *st);
 
 /* --- a large file that has arrived in part --- */
+
+/* Of a larger file, the journal notes each part of this size. */
+#define RESTORE_PART (UINT64_C(1) << 20)
 
 /* The name under which it is written, in its directory. */
 void restore_journal_part_name(const struct restore_journal *j, uint64_t key,

@@ -260,6 +260,17 @@ static void list_files(const struct tree *tree, struct restore_plan *plan)
         qsort(plan->files, plan->file_count, sizeof *plan->files, by_inode);
 }
 
+/* A partial file that no step will complete becomes stale, and is removed. */
+static void forget_unwanted_part(struct restore_plan *plan)
+{
+    struct receipts *earlier = &plan->journal.earlier;
+    for (uint32_t i = 0; i < plan->file_count && earlier->range_count; i++)
+        if (plan->files[i].key == earlier->ranges[0].key && plan_writes(&plan->files[i]) &&
+            plan->files[i].node->item.attr.size > RESTORE_PART)
+            return;
+    earlier->range_count = 0;
+}
+
 bool plan_make(const struct plan_request *request, struct restore_plan *out)
 {
     const struct tree *tree = &request->chain->tree;
@@ -280,6 +291,7 @@ bool plan_make(const struct plan_request *request, struct restore_plan *out)
     list_files(tree, out);
     for (uint32_t i = 0; i < out->file_count; i++)
         decide(&p, &out->files[i]);
+    forget_unwanted_part(out);
     dir_cursor_free(&p.cursor);
     hash_free(&p.parents);
     return true;

@@ -190,10 +190,12 @@ class Resuming(Saved):
         self.assertLess(self.assert_resumes(files=4), MIB)
         shutil.rmtree(self.out)
         self.interrupt()
-        os.unlink(f'{self.mount}/d/c')
+        for name in 'd/c', 'large':
+            os.unlink(f'{self.mount}/{name}')
         self.backup()
         for words in ['--dry-run'], []:
             self.assertIn('this backup does not have', str(self.restore(*words, code=1)))
+        self.assertEqual(sorted(os.listdir(self.out)), ['d', 'link', 'soft'])
 
     def test_damage_before_the_interruption_is_not_forgotten(self):
         """The older backup has outdated data for the damaged place."""

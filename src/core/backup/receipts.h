@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT
  *
- * receipts.h: the records of a restore's journal. They say what it has written, so that the next run can
- * resume it. They are only claims: backup/restore_journal.h checks them against the files.
+ * receipts.h: the records of a restore's journal. They say what it has written, so that the next
+ * run can resume it. They are only claims: backup/restore_journal.h checks them against the files.
  *
  * Invariants
  *   RT1  Of the records for one name, the last counts. A damaged record counts as missing.
