@@ -125,7 +125,7 @@ static struct sim_disk *swap_disk(struct cluster_node *node, struct sim_disk *di
     node->base.disk = disk;
     sim_disk_full(former, false); /* the end of that fault would reach only the new one */
     sim_disk_full(disk, false);
-    observer_excuse(node->cluster->observer, node->number);
+    observer_disk_replaced(node->cluster->observer, node->number);
     return former;
 }
 

@@ -13,8 +13,9 @@
  *   OV4  At most one replica serves.
  *   OV5  When a record is acknowledged, no client may answer from an older version in its cache.
  *   OV6  A primary commits no change while a lease of an earlier term lasts, by its holder's clock.
- *   OV7  View numbers rise. No view is written whose members a restart would all find fenced. A
- *        fence ends only when the replica holds all acknowledged records.
+ *   OV7  View numbers rise. No view is written whose members a restart would all find fenced,
+ *        unless one got another disk after the proposal was sent. A fence ends only when the
+ *        replica holds all acknowledged records.
  *   OV8  A replica is overwritten only if another holds the acknowledged records.
  *   OV9  A primary accepts changes within RECOVERY times `failover` after the last fault.
  *   OV10 Only the primary of the view before tells a new one that all earlier leases have ended.
@@ -174,7 +175,8 @@ void check_view(struct observer *o, const struct view *was)
         BROKEN(o, "OV7: view %llu follows view %llu", (unsigned long long)o->view.number,
                (unsigned long long)was->number);
     EACH_REPLICA (o, r)
-        all_fenced = all_fenced && (!view_has(&o->view, r->number) || restarts_fenced(o, r));
+        if (view_has(&o->view, r->number))
+            all_fenced &= restarts_fenced(o, r) && r->proposed_before != o->view.number;
     if (all_fenced)
         BROKEN(o, "OV7: all members of view %llu are fenced", (unsigned long long)o->view.number);
 }

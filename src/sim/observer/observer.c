@@ -170,6 +170,22 @@ void observer_excuse(struct observer *o, uint32_t node)
     r->last = r->durable = RECORD_UNKNOWN;
 }
 
+static void note_pending(void *ctx, struct bytes value)
+{
+    struct observed *r = ctx;
+    struct view view;
+    if (value.data && record_decode_view(value, &view) == OK)
+        r->proposed_before = view.number;
+}
+
+void observer_disk_replaced(struct observer *o, uint32_t node)
+{
+    observer_excuse(o, node);
+    if (o)
+        sim_registry_pending(o->cluster->registry, o->view_key, note_pending,
+                             &o->replicas[node - o->cluster->place.first]);
+}
+
 void observer_excuse_registry(struct observer *o)
 {
     for (uint32_t i = 0; o && i < o->count; i++)

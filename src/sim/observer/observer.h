@@ -38,6 +38,8 @@ void observer_client_read(struct observer *observer, const struct cluster_agent 
 /* An accident has replaced the node's disk or process. It may lack acknowledged records until it
  * has caught up. */
 void observer_excuse(struct observer *observer, uint32_t node);
+/* The same for a disk. Views that are proposed already could not take that into account. */
+void observer_disk_replaced(struct observer *observer, uint32_t node);
 /* The registry has gone back in time, so its view may name any replica. */
 void observer_excuse_registry(struct observer *observer);
 

@@ -25,6 +25,7 @@ struct observed {
     uint64_t since_ns;          /* when its process or its term began */
     uint64_t state;             /* abstract */
     bool excused;               /* see observer_excuse */
+    uint64_t proposed_before;   /* a view that was under way when its disk was last replaced */
 };
 
 struct observed_lease {
