@@ -484,7 +484,7 @@ static enum err set_rights(struct bringing *b, uint32_t set, uint32_t mode)
     return errand_do(b->file->errand);
 }
 
-/* What was removed comes back with its rights. Root's mount lets a user set only the first mode. */
+/* What was removed comes back with its rights. */
 static enum err make_anew(struct bringing *b)
 {
     const struct file_version *then = b->version;
@@ -493,7 +493,7 @@ static enum err make_anew(struct bringing *b)
     op->mode = then->mode;
     enum err err = errand_do(b->file->errand);
     b->ino = errand_result(b->file->errand)->attr.ino;
-    if (err != OK || b->file->volume.kind == REF_RELAYED_VOLUME)
+    if (err != OK)
         return err;
     err = set_rights(b, geteuid() == 0 ? FS_SET_UID | FS_SET_GID : FS_SET_GID, 0);
     if (err == ERR_PERM && geteuid() != 0) /* its mode would admit another group */

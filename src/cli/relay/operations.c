@@ -78,9 +78,18 @@ static bool is_about_snapshots(const struct fs_op *op)
                         op->code == FS_MKDIR || op->code == FS_RMDIR);
 }
 
+/* Of a file that comes back. Its mode alone could admit more users than it did. */
+static bool is_about_acl(struct relay_user *user, const struct fs_op *op)
+{
+    const struct bytes acl = bytes_from("system.posix_acl_access");
+    return op->txn && op->name.len == acl.len && memcmp(op->name.data, acl.data, acl.len) == 0 &&
+           (op->code != FS_GETXATTR || is_admitted(user, op->ino)) && owns(user, op->ino, op->txn);
+}
+
 static bool is_about_files(struct relay_user *user, const struct fs_op *op)
 {
-    const uint32_t settable = FS_SET_SIZE | FS_SET_MTIME_NOW | FS_SET_CLOSED;
+    const uint32_t settable =
+        FS_SET_SIZE | FS_SET_MTIME_NOW | FS_SET_CLOSED | FS_SET_GID | FS_SET_MODE;
     switch (op->code) {
     case FS_READDIR:
         if (op->ino == FS_VERSIONS_INO)
@@ -103,6 +112,10 @@ static bool is_about_files(struct relay_user *user, const struct fs_op *op)
         return op->txn != 0;
     case FS_SETATTR: /* the file continues the versions of `ino2` */
         return op->txn && !(op->set & ~settable) && (!op->ino2 || is_admitted(user, op->ino2));
+    case FS_GETXATTR:
+    case FS_SETXATTR:
+    case FS_REMOVEXATTR:
+        return is_about_acl(user, op);
     default:
         return false;
     }
@@ -111,7 +124,8 @@ static bool is_about_files(struct relay_user *user, const struct fs_op *op)
 static bool changes(const struct fs_op *op)
 {
     return op->code == FS_MKDIR || op->code == FS_RMDIR || op->code == FS_MKNOD ||
-           op->code == FS_WRITE || op->code == FS_SETATTR;
+           op->code == FS_WRITE || op->code == FS_SETATTR || op->code == FS_SETXATTR ||
+           op->code == FS_REMOVEXATTR;
 }
 
 static bool has_known_flags(const struct fs_op *op)
