@@ -122,8 +122,8 @@ static int check_mount(const struct volume_ref *ref, const struct place *place)
     const char *dir = ref->through.point;
     if (entry.at[0])
         return complain(
-            "%s shows the volume '%s' as it was. To back up that state: pactfs backup create "
-            "%s TARGET --at %s --home %s",
+            "%s shows the volume '%s' as it was. To back up that state, write %s in its place, "
+            "and add: --at %s --home %s",
             dir, place->volume, place->volume, shell_word(entry.at), shell_word(place->home));
     if (entry.committed)
         return complain("%s shows only committed changes, and a backup has the tentative ones too; "

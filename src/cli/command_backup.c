@@ -13,6 +13,7 @@
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/next_command.h"
 #include "backup/backup.h"
 #include "backup/restore.h"
 #include "cli/backup_choice.h"
@@ -546,7 +547,9 @@ int command_backup_create(const struct arguments *arguments)
         return EXIT_USAGE;
     }
     if (!selects && arguments->word_count != 2) {
-        complain("name a volume and a target: pactfs backup create VOLUME TARGET");
+        complain(
+            "name a volume and a target: %s",
+            NEXT_COMMAND(arguments, .words = {arguments->words[0] ? NULL : "VOLUME", "TARGET"}));
         return EXIT_USAGE;
     }
     return with_target(arguments, arguments->words[selects ? 0 : 1], backup_create);

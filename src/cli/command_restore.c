@@ -21,6 +21,7 @@
 #include "admin/dry_run.h"
 #include "admin/hint.h"
 #include "admin/mounts.h"
+#include "admin/next_command.h"
 #include "admin/snapshot.h"
 #include "admin/wait.h"
 #include "backup/rollback.h"
@@ -315,17 +316,17 @@ static bool put_over_atomically(const struct arguments *arguments, struct restor
 }
 
 /* The warning comes first, because a process that is killed says nothing. */
-static int put_over_in_place(struct restoring *r, const struct store_error *why)
+static int put_over_in_place(const struct arguments *arguments, struct restoring *r,
+                             const struct store_error *why)
 {
-    char at[sizeof r->exact * 4 + 3];
-    snprintf(at, sizeof at, "%s", shell_word(r->exact));
-    (void)complain("warning: this restore is not atomic: %s If it is interrupted, finish it with: "
-                   "pactfs restore %s --at %s --overwrite",
-                   why->text, shell_word(r->path), at);
+    const char *again = NEXT_COMMAND(arguments, .options = {{"--at", r->exact}});
+    (void)complain(
+        "warning: this restore is not atomic: %s If it is interrupted, finish it with: %s",
+        why->text, again);
     if (rollback_run(&r->rollback, r->source, r->destination))
         return say_restored(r);
     (void)say_failure(r, "It is partly restored");
-    return complain("to finish it: pactfs restore %s --at %s --overwrite", shell_word(r->path), at);
+    return complain("to finish it: %s", again);
 }
 
 static int put_over(const struct arguments *arguments, struct restoring *r)
@@ -336,7 +337,8 @@ static int put_over(const struct arguments *arguments, struct restoring *r)
         return say_failure(r, "Nothing was changed");
     if (interrupted)
         return complain("interrupted; nothing was changed");
-    return put_over_atomically(arguments, r, &code, &why) ? code : put_over_in_place(r, &why);
+    return put_over_atomically(arguments, r, &code, &why) ? code
+                                                          : put_over_in_place(arguments, r, &why);
 }
 
 static int say_both_there(const struct restoring *r)
@@ -691,8 +693,8 @@ static int ask_for_moment(const struct arguments *arguments)
     struct store_error why;
     const bool found = volume_find(arguments, arguments->words[0], flags, &volume, &why) == OK;
     const char *name = !found ? "VOLUME" : shell_word(volume.through.point);
-    complain("name a snapshot or a time: pactfs restore %s --at TIME|SNAPSHOT",
-             shell_word(arguments->words[0]));
+    complain("name a snapshot or a time: %s",
+             NEXT_COMMAND(arguments, .options = {{"--at", "TIME"}}));
     complain("to list the snapshots: pactfs snapshot list %s", name);
     if (!found || volume.kind != REF_LOCAL_VOLUME)
         complain("to list deleted files, with their times: pactfs trash list %s", name);

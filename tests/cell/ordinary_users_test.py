@@ -90,7 +90,7 @@ class OwnMount(Users):
                 echo new > m/$dir/file; pactfs restore m/$dir --at then --overwrite; grep -qx old m/$dir/file
             done
             test $(stat -c %g m/team/file) = {TEAM}""", groups=[TEAM])
-        self.assertEqual(re.findall(r'not atomic: (.*?), .*/m/(\w+) --at', said), [('on your own mount', 'team')], said)
+        self.assertEqual(re.findall(r'not atomic: (.*?), .*/m/(\w+) --overwrite --at', said), [('on your own mount', 'team')], said)
         self.assertEqual(said.count('not atomic'), 1, said)
 
 
@@ -156,10 +156,12 @@ class RootsMount(Users):
         os.setxattr(where, 'system.posix_acl_default', acl)
         self.pactfs('version', 'restore', f'{where}/plain', '1', '--dry-run')
         self.assertEqual(os.listdir(where), ['locked'])
-        for name in 'shared', 'plain':
-            last = json.loads(self.pactfs('version', 'list', f'{where}/{name}', '--json'))['versions'][0]['version']
-            self.pactfs('version', 'restore', f'{where}/{name}', last)
-        self.assertEqual((os.getxattr(f'{where}/shared', 'system.posix_acl_access'), os.listxattr(f'{where}/plain')), (acl, []))
+        for restore in (lambda words: self.sh(ANN, f'pactfs {words}'), lambda words: self.pactfs(*words.split())):
+            for name in 'shared', 'plain':
+                last = json.loads(self.pactfs('version', 'list', f'{where}/{name}', '--json'))['versions'][0]['version']
+                restore(f'version restore {where}/{name} {last}')
+            self.assertEqual((os.getxattr(f'{where}/shared', 'system.posix_acl_access'), os.listxattr(f'{where}/plain')), (acl, []))
+            self.sh(ANN, 'cd m/ann; rm shared plain; sync .')
         for words in '--dry-run', '':
             self.assertIn('was not restored', self.sh(ANN, f'pactfs version restore m/ann/locked 1 {words}', code=1))
 
