@@ -95,6 +95,15 @@ struct visit {
     int64_t before_ms, after_ms;
 };
 
+/* Only the whole status says which volumes fill a disk. */
+static void ask_for_holders(struct visit *visit)
+{
+    json_t *whole = ask(visit->route, cell_request("status", NULL, NULL), STATUS_MS);
+    json_object_set(visit->status, "volumes",
+                    json_object_get(answer_ok(whole) ? whole : visit->status, "volumes"));
+    json_decref(whole);
+}
+
 static void *visit_node(void *ctx)
 {
     struct visit *visit = ctx;
@@ -102,9 +111,27 @@ static void *visit_node(void *ctx)
     visit->status =
         ask(visit->route, json_pack("{s:s, s:b}", "request", "status", "brief", 1), STATUS_MS);
     visit->after_ms = (int64_t)(clock_ns(CLOCK_REALTIME) / 1000000);
+    if (json_object_get(visit->status, "disk_use"))
+        ask_for_holders(visit);
     if (answer_ok(visit->status))
         visit->peers = ask(visit->route, cell_request("nodes", NULL, NULL), STATUS_MS);
     return NULL;
+}
+
+static bool lists_itself(const struct home_facts *home)
+{
+    EACH_ROW (known, home->nodes)
+        if (known->number == home->node)
+            return true;
+    return false;
+}
+
+/* A node that has left in order has struck itself off its list, and the others refuse it. */
+static void note_refusal(struct doctor *doctor, const char *path)
+{
+    EACH_ROW (home, doctor->facts.homes)
+        if (home->path == path && home->node && !home->running && !lists_itself(home))
+            home->removed = true;
 }
 
 static void note_visit(struct doctor *doctor, const struct visit *visit)
@@ -119,6 +146,8 @@ static void note_visit(struct doctor *doctor, const struct visit *visit)
     if (status->node.number != node->number) {
         node->certificate_refused =
             strcmp(answer_text(visit->status, "code"), err_name(ERR_CERTIFICATE)) == 0;
+        if (node->certificate_refused)
+            note_refusal(doctor, visit->route.home);
         node->error = status->node.known ? "Another node listens there."
                                          : answer_text(visit->status, "error");
         return;

@@ -83,6 +83,16 @@ json_t *doctor_json(const struct diagnosis *diagnosis)
 
 /* --- text --- */
 
+static void print_command(const struct advised_command *command)
+{
+    EACH_ROW (word, command->argv)
+        printf(" %s", shell_word(*word));
+    if (command->place != RUNS_HERE)
+        printf("    # on %s", command->place == RUNS_ON_NODE ? command->node : "the new machine");
+    putchar('\n');
+}
+
+/* A notice has no step, so its hints are printed. */
 static void print_finding(const struct finding *finding)
 {
     struct name_list causes = {.count = 0};
@@ -94,9 +104,16 @@ static void print_finding(const struct finding *finding)
             name_list_add(&causes, name);
         last = name;
     }
-    printf("%-9s %s: %s\n", severity_name(finding->severity), finding->subject, finding->text);
+    printf("%-9s %s: %s\n", severity_name(finding->severity), finding->subject,
+           hint_sentence(finding->text));
     if (causes.count)
         printf("            because of %s\n", name_list_end(&causes));
+    if (finding->severity != SEVERITY_NOTICE)
+        return;
+    EACH_ROW (hint, finding->hints) {
+        printf("            %s:", (*hint)->text);
+        print_command((*hint)->commands.at);
+    }
 }
 
 static void print_volume(const struct volume_summary *volume)
@@ -120,12 +137,7 @@ static void print_step(const char *label, const struct step *step)
     printf("\n%-9s %s\n", label, step->text);
     EACH_ROW (command, step->commands) {
         printf("           ");
-        EACH_ROW (word, command->argv)
-            printf(" %s", shell_word(*word));
-        if (command->place != RUNS_HERE)
-            printf("    # on %s",
-                   command->place == RUNS_ON_NODE ? command->node : "the new machine");
-        putchar('\n');
+        print_command(command);
     }
     printf("%s     %s\n", step->loses ? "LOSES" : "loses", step->loses ? step->loses : "nothing");
 }
@@ -163,6 +175,18 @@ static enum err add_path(struct arena *arena, text_rows *paths, const char *word
     return OK;
 }
 
+/* The commands in the findings' sentences need a home that reaches the cell. */
+static void choose_hint_home(const struct cell_facts *facts)
+{
+    const struct home_facts *best = NULL;
+    EACH_ROW (home, facts->homes)
+        if (home->role.is != HOME_OF_NOBODY && !home->removed &&
+            (!best || home->running > best->running))
+            best = home;
+    if (best && facts->cell)
+        hint_home(best->path, true);
+}
+
 static int examine(struct doctor *doctor, const struct arguments *arguments)
 {
     static const int codes[] = {[SEVERITY_NOTICE] = EXIT_DONE,
@@ -185,6 +209,7 @@ static int examine(struct doctor *doctor, const struct arguments *arguments)
     doctor_inspect_exports(doctor);
     doctor_inspect_updatedb(doctor);
     doctor_ask_nodes(doctor);
+    choose_hint_home(&doctor->facts);
     const struct diagnosis diagnosis = diagnose(&doctor->facts, &doctor->arena);
     if (option_given(arguments, "--json"))
         print_json(doctor_json(&diagnosis));

@@ -315,6 +315,7 @@ static void add_local_home(struct doctor *doctor, const char *path)
     home_load_state(path, &state);
     if (state.last[0])
         home->last_mount = copy_of(doctor, state.last);
+    home->last_flags = copy_of(doctor, state.last_flags);
 }
 
 /* An empty directory is what a wiped or unmounted disk leaves. */

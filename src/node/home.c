@@ -323,9 +323,10 @@ enum err home_contract(const char *path, struct contract *contract, struct store
 enum err home_save_state(const struct home *home, const struct home_state *state)
 {
     INVARIANT(home->lock_fd >= 0); /* H1 */
-    json_t *json = json_pack("{s:i, s:I, s:s?, s:s?}", "version", 1, "pid", (json_int_t)state->pid,
-                             "mount", state->mount[0] ? state->mount : NULL, "last_mount",
-                             state->last[0] ? state->last : NULL);
+    json_t *json = json_pack("{s:i, s:I, s:s?, s:s?, s:s*}", "version", 1, "pid",
+                             (json_int_t)state->pid, "mount", state->mount[0] ? state->mount : NULL,
+                             "last_mount", state->last[0] ? state->last : NULL, "last_flags",
+                             state->last_flags[0] ? state->last_flags : NULL);
     if (!json)
         return ERR_INVAL; /* a mount's name that is not UTF-8 */
     enum err err = OK;
@@ -347,6 +348,8 @@ void home_load_state(const char *path, struct home_state *state)
     json_t *json = text ? json_loads(text, 0, NULL) : NULL;
     const char *mount = json_get_string(json, "mount");
     const char *last = json_get_string(json, "last_mount");
+    const char *flags = json_get_string(json, "last_flags");
+    snprintf(state->last_flags, sizeof state->last_flags, "%s", flags ? flags : "");
     state->pid = (long)json_get_integer(json, "pid");
     if (mount)
         snprintf(state->mount, sizeof state->mount, "%s", mount);

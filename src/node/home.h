@@ -81,10 +81,13 @@ void home_remove_tree(const char *path);
 /* The home's contract. CONTRACT with file, line and reason when it is not legal. */
 enum err home_contract(const char *path, struct contract *contract, struct store_error *error);
 
+#define HOME_FLAGS_MAX 256u
+
 struct home_state {
     long pid; /* 0: stopped */
     char mount[HOME_PATH_MAX];
-    char last[HOME_PATH_MAX]; /* where it was mounted last, also when it is not any more */
+    char last[HOME_PATH_MAX];        /* where it was mounted last, also when it is not any more */
+    char last_flags[HOME_FLAGS_MAX]; /* of that mount, as for mount(8) */
 };
 /* Replaces state.json; a failure is only worth a line in the log. */
 enum err home_save_state(const struct home *home, const struct home_state *state);

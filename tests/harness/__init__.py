@@ -6,6 +6,7 @@ whatever its own assertions say. Test folders reach this package through a symbo
 
   supervisor, processes, case   the rules, which all of the following share
   site                          a cell that is operated by commands alone, as an administrator does
+  advice                        follows what `pactfs doctor` prints
   cell                          a cell on loopback whose nodes are the test's children, asked through their control sockets
   machines                      a cell in network namespaces, with partitions, slow links and frozen disks
   volume                        a local volume, and single commands

@@ -9,7 +9,7 @@ import shutil
 import socket
 
 import harness
-from harness import site, until
+from harness import advice, site, until
 
 
 def files_in(homes):
@@ -56,10 +56,10 @@ class Doctor(site.Case):
             shutil.rmtree(f'{node.home}/volumes/{uuid}')
             node.up()
 
-        def advice():
+        def advised():
             step = n2.json('doctor', code=None)['next']
             return step and step['code'] in ('salvage-former', 'restore-backup') and step
-        step = until('the loss is known', advice)
+        step = until('the loss is known', advised)
         self.assertEqual((step['code'], step['otherwise']['code']), ('salvage-former', 'restore-backup'))
         for command in step['commands']:
             self.assertEqual(command['machine'], 'n2')
@@ -82,16 +82,17 @@ class Doctor(site.Case):
         return node, path
 
     def advice_after_scrub(self, node):
-        def advice():
+        def advised():
             step = node.json('doctor', code=None)['next']
             return step and step['code'] == 'restore-files' and step
         node.run('scrub', 'v', code=4)
-        return until('the loss is known', advice)['text']
+        return until('the loss is known', advised)['text']
 
     def test_a_lost_chunk_that_only_old_versions_need(self):
         node, path = self.lose_a_chunk('versions=write(7d)')
         path.unlink()
-        node.run(*self.advice_after_scrub(node).partition('pactfs ')[2].split(), '--yes')
+        self.advice_after_scrub(node)
+        advice.Doctor(node).follow('drop-versions', otherwise=True)
         node.wait_healthy('v')
 
     def test_a_lost_chunk_while_a_client_is_dead(self):

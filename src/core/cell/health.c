@@ -181,7 +181,7 @@ static void lacks_disk_space(struct subject *s)
 /* HE4. Unlike the other remarks it can stand alone. */
 static void has_reached_size(struct subject *s)
 {
-    static const char words[] = "FULL: remove files or snapshots, or raise its size";
+    static const char words[] = "FULL: free space, or raise its size";
     const struct health_facts *f = s->facts;
     if (!f->size_reached)
         return;

@@ -8,6 +8,7 @@
 #include "core/base/line.h"
 #include "core/contract/contract.h"
 
+struct arena;
 struct store;
 
 enum space_holder {
@@ -16,6 +17,7 @@ enum space_holder {
     HOLDER_VERSIONS,
     HOLDER_HISTORY, /* a volume has both of these, and its store counts them together */
     HOLDER_CHUNKS,  /* of files or of history: no store knows which */
+    HOLDER_UNSPLIT, /* likewise, of the log of a volume with versions and very many files */
     HOLDER_OPEN_DELETED,
     /* only of a disk */
     HOLDER_LOG, /* not cleaned yet, or kept for replicas that are away */
@@ -40,12 +42,16 @@ bool space_is_exhausted(uint64_t available);
 /* Would the contract's size refuse a large write? */
 bool space_size_reached(const struct store *store, const struct contract *contract);
 
-/* Adds what the volume in `store` takes, which has `chunk_bytes` in chunks. Reads the inodes of up
- * to a thousand deleted files, so call it only when space is short. */
+/* Adds what the volume in `store` takes, which has `chunk_bytes` in chunks. Reads up to some
+ * thousand inodes, so call it only when space is short. */
 void space_add_volume(struct space_use *use, struct store *store, const struct contract *contract,
                       uint64_t chunk_bytes);
 /* The same, of what the store takes on its own disk. */
 void space_add_store(struct space_use *use, struct store *store, const struct contract *contract);
+/* The names of its oldest snapshots, the oldest first, in the arena. Returns their number. */
+#define SPACE_SNAPSHOTS_TOLD 16u
+uint32_t space_oldest_snapshots(struct store *store, struct arena *arena,
+                                const char *names[SPACE_SNAPSHOTS_TOLD]);
 /* Whatever of `used` bytes has no holder yet is other data. */
 void space_add_rest(struct space_use *use, uint64_t used);
 /* Adds "; held by snapshots (80 MiB), files (20 MiB)", the largest first; nothing if not known. */

@@ -24,6 +24,7 @@ core_sources += files(
   'diagnosis/newest.c',
   'diagnosis/plan.c',
   'diagnosis/plan_machines.c',
+  'diagnosis/plan_space.c',
   'diagnosis/plan_volumes.c',
   'diagnosis/situation.c',
   'diagnosis/step.c',

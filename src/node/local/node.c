@@ -35,6 +35,7 @@ void node_save_state(struct node *node)
         memcpy(node->last_mount, state.mount, sizeof node->last_mount);
     }
     memcpy(state.last, node->last_mount, sizeof state.last);
+    memcpy(state.last_flags, node->last_flags, sizeof state.last_flags);
     enum err err = home_save_state(&node->home, &state);
     if (err != OK)
         journal_error("cannot write state.json: %s", err_text(err));
@@ -150,6 +151,9 @@ enum err node_mount(struct node *node, const struct order *order, struct store_e
                                     .has_quotas = has_quotas,
                                     .ctx = node};
     enum err err = mount_open(node->env, node->agent, &options, &node->mount, error);
+    if (err == OK)
+        snprintf(node->last_flags, sizeof node->last_flags, "%s",
+                 options.flags ? options.flags : "");
     node->others = err == OK && others;
     (void)snprintf(node->mount_flags, sizeof node->mount_flags, "%s",
                    options.flags ? options.flags : "");
@@ -340,6 +344,7 @@ static enum err start(struct node *node, const struct node_options *options,
         err = home_open(&home, &node->home, error);
     home_load_state(options->home, &before);
     memcpy(node->last_mount, before.last, sizeof node->last_mount);
+    memcpy(node->last_flags, before.last_flags, sizeof node->last_flags);
     if (err == OK)
         err = journal_open(&node->home, node->background, error);
     if (err == OK)

@@ -38,6 +38,7 @@ struct node {
     struct mount *mount;
     struct activity activity;       /* of whatever mount there is */
     char last_mount[HOME_PATH_MAX]; /* where it was; "": nowhere yet */
+    char last_flags[HOME_FLAGS_MAX];
     struct control *control;
     struct control_peer *waiters[NODE_WAITERS]; /* of the stop */
     unsigned waiter_count;

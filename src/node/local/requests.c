@@ -42,6 +42,17 @@ static void succeed(struct control_peer *peer)
     control_finish(peer, "{\"ok\":true}");
 }
 
+static json_t *oldest_snapshots(struct store *store)
+{
+    LOCAL_ARENA(arena);
+    const char *names[SPACE_SNAPSHOTS_TOLD];
+    const uint32_t count = space_oldest_snapshots(store, &arena, names);
+    json_t *json = json_array();
+    for (uint32_t i = 0; i < count; i++)
+        json_array_append_new(json, json_name(names[i]));
+    return json;
+}
+
 static json_t *store_json(struct store *store, const struct contract *contract)
 {
     struct store_status s;
@@ -63,6 +74,7 @@ static json_t *store_json(struct store *store, const struct contract *contract)
         space_add_store(&use, store, contract);
         space_add_rest(&use, s.disk_total - s.disk_available);
         json_object_set_new(json, "disk_use", space_use_json(&use));
+        json_object_set_new(json, "oldest_snapshots", oldest_snapshots(store));
     }
     return json;
 }

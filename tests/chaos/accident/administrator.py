@@ -78,8 +78,8 @@ class Administrator:
                 self.run(['rm', f'{where}/{name}'])
         world.unreadable.clear()
         self.delete_snapshots(step)
-        if drop_versions := re.search(r'pactfs (volume set .*)', step['text']):
-            world.any_node().run(*drop_versions[1].split(), '--yes')
+        for command in step.get('otherwise', {}).get('commands', ()):  # drops the old versions
+            self.run(command['argv'])
 
     def delete_snapshots(self, _):
         for name in self.world.read_snapshots():

@@ -7,8 +7,8 @@
  *   DG1  The diagnosis is a function of the facts. What is unknown is never taken for a fault, nor
  *        for its absence: only an answer, or a registry that is reached, shows that a node runs.
  *   DG2  A cause comes before its consequences, and is as urgent as the worst of them.
- *   DG3  A step that may lose data says what. It is the next step only if no missing machine or
- *        disk could avoid the loss; else it is that step's `otherwise`.
+ *   DG3  A step that may lose data says what. It is the next step only if no missing machine,
+ *        disk or link could avoid the loss; else it is that step's `otherwise`.
  *   DG4  A cell that is not healthy has a next step, unless only one node was asked.
  *   DG5  Only an observer with all facts advises a loss. A hint never loses data, and none needs a
  *        registry that is down.
@@ -46,7 +46,7 @@ struct finding_kind {
     const char *heading, *plural; /* the latter may be NULL */
 };
 
-/* The words CODE, HOME, ADDRESS, DIR and KEY are for the administrator to fill in. */
+/* The words ADDRESS, CODE, DIR, HOME, KEY, NAME and NODES are for the administrator to fill in. */
 struct advised_command {
     text_rows argv;
     enum { RUNS_HERE, RUNS_ON_NODE, RUNS_ON_NEW_MACHINE } place;

@@ -34,7 +34,8 @@ DECLARE_WORDS(home_word, HOME_WORDS);
     F(NAME, path) F(WORD, role, home_word) F(NODE, node) F(NAME, name) F(NAME, listen) \
     F(MARK, running) F(MARK, removed) F(MARK, clone) F(MARK, read_only) F(COUNT, available) \
     F(COUNT, total) F(MARK, foreign_address) F(COUNT, busy_port) F(MARK, unsent) \
-    F(TEXT, last_mount) F(ROWS, nodes, address_report) F(ROWS, disks, disk_report) \
+    F(TEXT, last_mount) F(TEXT, last_flags) \
+    F(ROWS, nodes, address_report) F(ROWS, disks, disk_report) \
     F(ROWS, replicas, stored_facts) F(ROWS, quarantine, entry_report) \
     F(PART, status, status_report) F(MARK, lacks_inodes) \
     /* its copy of the registry */ \

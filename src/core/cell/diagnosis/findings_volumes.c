@@ -255,8 +255,9 @@ void check_volumes(struct exam *exam)
 {
     EACH_ROW (volume, exam->facts->volumes) {
         if (volume->deleted.n)
-            FIND(exam, &volume_deleted, SEVERITY_NOTICE, volume->name, "%s",
-                 or_empty(volume->health_text));
+            FIND(exam, &volume_deleted, SEVERITY_NOTICE, volume->name,
+                 "deleted; undo that with pactfs volume restore %s",
+                 volume_word(exam->facts, volume));
         if (needs_care(volume))
             check_health(exam, volume);
         check_other_cell(exam, volume);

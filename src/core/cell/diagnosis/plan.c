@@ -25,13 +25,13 @@ static struct step *plan_survey(const struct exam *exam)
 }
 
 /* Bring all surviving data into the cell. Outdated homes stop before any other starts. */
-static plan_rule *const harmless[] = {plan_local_volume, plan_removed_home, plan_stop_old_homes,
-                                      plan_start_nodes,  plan_addresses,    plan_etcd,
-                                      plan_await_nodes,  plan_adopt_disks,  NULL};
+static plan_rule *const harmless[] = {
+    plan_removed_home, plan_stop_old_homes, plan_start_nodes, plan_addresses,
+    plan_etcd,         plan_await_nodes,    plan_adopt_disks, NULL};
 
 /* Serve that data again. Volumes need the registry. */
-static plan_rule *const urgent[] = {plan_salvage, plan_registry, plan_survey, plan_rescue,
-                                    plan_splits,  plan_scrub,    NULL};
+static plan_rule *const urgent[] = {plan_local_volume, plan_salvage, plan_registry, plan_survey,
+                                    plan_rescue,       plan_splits,  plan_scrub,    NULL};
 
 /* Restore redundancy. A node leaves only when its volumes serve, have a place for new replicas, and
  * may move their chunks. */
@@ -68,6 +68,8 @@ static struct step *plan_whole(const struct exam *exam)
         step = prefer(plan_restore_key(exam), first_of(remaining, exam));
     if (!step) /* DG4 */
         step = step_wait(exam, "Wait. If the findings stay, read the nodes' logs.");
+    if (step->loses) /* DG3 */
+        step = prefer(plan_links(exam), step);
     return prefer(plan_bring_back(exam), step); /* DG3 */
 }
 

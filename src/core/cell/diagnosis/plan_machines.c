@@ -23,11 +23,28 @@ static struct step *reconnect_step(const struct exam *exam, const struct node_fa
                     ARGV("demo", "heal", node->demo_dir ? "--dir" : NULL, node->demo_dir));
 }
 
-static struct step *free_inodes(const struct exam *exam, const char *path, const char *node)
+/* Without the options of its last mount, the volume would go to ./mnt unrestricted. */
+static struct step *start_volume(const struct exam *exam, const struct home_facts *home)
 {
-    return step_new(exam, "free-inodes",
-                    "Delete other files from the disk %s%s%s, which lacks inodes.", path,
-                    node ? " of " : "", node ? node : "");
+    static const char *const options[] = {"--nosuid", "--nodev", "--noexec", "--ino32"};
+    const char *last = home->last_mount;
+    struct step *step = step_run(exam, step_new(exam, "start-node", "Start the volume."), "",
+                                 ARGV("up", home->path, last ? "--mount" : NULL, last));
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
+        if (strstr(or_empty(home->last_flags), options[i] + 2))
+            step_add_words(exam, step, ARGV(options[i]));
+    return step;
+}
+
+/* Only a scrub finds that the damage is gone. */
+static struct step *restore_local_files(const struct exam *exam, const char *path)
+{
+    struct step *step = step_new(exam, "restore-files",
+                                 "List the unreadable files, and restore them from a backup or "
+                                 "delete them. Then drop the damaged data, and scrub again.");
+    step_run(exam, step, "", ARGV("scrub", path, "--files", "--snapshots"));
+    step_run(exam, step, "", ARGV("clean", path));
+    return step_run(exam, step, "", ARGV("scrub", path));
 }
 
 static struct step *local_step(const struct exam *exam, const struct home_facts *home)
@@ -39,19 +56,12 @@ static struct step *local_step(const struct exam *exam, const struct home_facts 
             step_new(exam, "repair-disk", "Repair the disk of %s, and restart the volume.", path),
             step_run(exam, step_new(exam, "salvage", "Stop the volume, and copy its files out."),
                      "", ARGV("salvage", path, "DIR")));
-    const char *last = home->last_mount; /* otherwise it goes to ./mnt */
     if (!home->running)
-        return step_run(exam, step_new(exam, "start-node", "Start the volume."), "",
-                        ARGV("up", path, last ? "--mount" : NULL, last));
+        return start_volume(exam, home);
     if (store_is_damaged(store))
-        return step_run(
-            exam, step_new(exam, "restore-files", "Restore the unreadable files from a backup."),
-            "", ARGV("scrub", path, "--files"));
-    if (home->lacks_inodes)
-        return free_inodes(exam, path, NULL);
-    if (space_is_low(home->total, home->available) || store->full.yes)
-        return step_new(exam, "free-space", "Free space on the disk of %s.", path);
-    return store->known ? NULL : step_wait(exam, "Wait, and read %s/log.", path);
+        return restore_local_files(exam, path);
+    struct step *step = step_free_local(exam, home);
+    return step || store->known ? step : step_wait(exam, "Wait, and read %s/log.", path);
 }
 
 struct step *plan_local_volume(const struct exam *exam)
@@ -107,6 +117,11 @@ static struct step *new_addresses(const struct exam *exam)
     return step;
 }
 
+static bool can_start(const struct cell_facts *facts, const struct node_facts *node)
+{
+    return node_condition(facts, node) == NODE_STOPPED && !best_home(facts, node)->error;
+}
+
 /* The newest registry starts first, so that outdated members cannot form one of their own. */
 struct step *plan_start_nodes(const struct exam *exam)
 {
@@ -114,8 +129,7 @@ struct step *plan_start_nodes(const struct exam *exam)
     const struct home_facts *first = NULL;
     EACH_ROW (node, facts->nodes) {
         const struct home_facts *home = best_home(facts, node);
-        if (node_condition(facts, node) == NODE_STOPPED &&
-            (!first || compare_homes(home, first) > 0))
+        if (can_start(facts, node) && (!first || compare_homes(home, first) > 0))
             first = home;
     }
     if (!first)
@@ -123,7 +137,7 @@ struct step *plan_start_nodes(const struct exam *exam)
     struct step *step = step_new(exam, "start-node", "Start the stopped nodes.");
     step_run(exam, step, first->name, ARGV("up", first->path));
     EACH_ROW (node, facts->nodes)
-        if (node_condition(facts, node) == NODE_STOPPED && best_home(facts, node) != first)
+        if (can_start(facts, node) && best_home(facts, node) != first)
             step_run(exam, step, node->name, ARGV("up", best_home(facts, node)->path));
     if (!first->embedded || current_node(facts))
         return step; /* a node starts even if its etcd does not */
@@ -247,11 +261,20 @@ struct step *plan_bring_back(const struct exam *exam)
                 exam, "set-clock",
                 "%s runs, but a certificate is refused. Compare its clock with this machine's.",
                 one->name);
+    EACH_ROW (home, facts->homes)
+        if (home->node && home->error && !is_unused(facts, home) && !home->removed)
+            return step_new(exam, "restore-certificate",
+                            "Restore %s/tls/node.crt from a backup of this home. Without it, %s "
+                            "cannot start.",
+                            home->path, home->name);
     if ((node = first_in(facts, NODE_PORT_TAKEN)))
         return step_new(exam, "free-port", "Stop the program that uses port %llu of %s.",
                         best_home(facts, node)->busy_port.n, node->name);
     if ((node = first_in(facts, NODE_DISK_FULL)))
-        return step_new(exam, "free-space", "Free space on the disk of %s.", node->name);
+        return step_new(
+            exam, "free-space",
+            "Free space on the disk of %s: delete files outside %s, or enlarge the disk.",
+            node->name, best_home(facts, node)->path);
     if ((node = first_in(facts, NODE_READ_ONLY)))
         return step_new(exam, "repair-disk",
                         "Make the home of %s writable, or copy it to another disk.", node->name);
@@ -387,7 +410,8 @@ struct step *plan_registry(const struct exam *exam)
 {
     const struct cell_facts *facts = exam->facts;
     if (registry_status(facts)->space_alarm.yes && has_majority(facts))
-        return step_wait(exam, "Wait: the nodes compact the registry, and clear the alarm.");
+        return step_wait(exam, "Wait: the nodes compact the registry, and clear the alarm. If that "
+                               "lasts, read their logs, and check their disks.");
     if (current_node(facts))
         return NULL;
     struct step *clocks = plan_clocks(exam); /* etcd checks certificates by the system's clock */
@@ -476,7 +500,10 @@ static struct step *end_wait(const struct exam *exam, const struct wait_report *
     for (size_t i = 0; i < wait->command.count; i++)
         words[i] = wait->command.at[i];
     step->loses = wait->loses;
-    return words[0] ? step_run_in_cell(exam, step, words) : step;
+    if (!words[0])
+        return step;
+    step_run_in_cell(exam, step, words);
+    return wait->loses ? step_add_words(exam, step, ARGV("--yes")) : step;
 }
 
 struct step *plan_waits(const struct exam *exam)
@@ -489,28 +516,6 @@ struct step *plan_waits(const struct exam *exam)
 }
 
 /* --- precautions --- */
-
-struct step *plan_space(const struct exam *exam)
-{
-    EACH_ROW (node, exam->facts->nodes)
-        EACH_ROW (disk, node->status.disks)
-            if (disk->lacks_inodes)
-                return free_inodes(exam, disk->path, node->name);
-    EACH_ROW (volume, exam->facts->volumes) {
-        EACH_ROW (node, volume->no_space)
-            return step_new(exam, "free-space", "Free space on the disk of %s.", node->name);
-        if (volume->size_reached || volume->full.yes)
-            return step_new(exam, "free-space",
-                            "Delete files or snapshots of %s, or give it more space.",
-                            volume->name);
-    }
-    EACH_ROW (node, exam->facts->nodes)
-        EACH_ROW (disk, node->status.disks)
-            if (disk->state.is == DISK_IS_OK && space_is_low(disk->total, disk->available))
-                return step_new(exam, "free-space", "Free space on the disk %s of %s.", disk->path,
-                                node->name);
-    return NULL;
-}
 
 struct step *plan_unsent(const struct exam *exam)
 {

@@ -2,8 +2,6 @@
  *
  * plan_volumes.c: the rules about volumes and their replicas; see step.h.
  */
-#include <stdio.h>
-
 #include "core/cell/diagnosis/step.h"
 #include "core/contract/node_name.h"
 
@@ -168,23 +166,19 @@ struct step *plan_scrub(const struct exam *exam)
 
 static struct step *restore_files(const struct exam *exam, const struct volume_report *volume)
 {
-    struct contract contract;
-    char versions[256] = "";
-    if (report_contract(volume, &contract) && contract.versions != VERSIONS_NONE)
-        snprintf(versions, sizeof versions,
-                 " Their old versions count as damage until they expire. Or drop those of all "
-                 "files, and set versions again afterwards: pactfs volume set %s versions=none",
-                 volume->name);
     struct step *step =
         step_new(exam, "restore-files",
                  "Put back any missing disk or S3 object of %s. Then list the unreadable files, "
                  "restore them from a backup or delete them, and delete the listed snapshots. "
                  "A deleted file counts as damage while a silent client may have it open, by "
                  "default for up to an hour. To avoid that, first save its readable part or check "
-                 "its backup, and then empty it with truncate -s 0.%s",
-                 volume->name, versions);
+                 "its backup, and then empty it with truncate -s 0.",
+                 volume->name);
     step_run_in_cell(exam, step, ARGV("scrub", volume->name));
     step_run_in_cell(exam, step, ARGV("scrub", volume->name, "--files", "--snapshots"));
+    step->otherwise = step_drop_versions(
+        exam, volume,
+        "The old versions of those files count as damage until they expire. You need not wait.");
     return step_loses(exam, step, "the files, snapshots and versions that you replace or delete");
 }
 
@@ -209,11 +203,15 @@ static struct step *repair_snapshots(const struct exam *exam, const struct volum
     if (losses.least == losses.most || !report_contract(volume, &contract))
         return delete_snapshots(exam, volume, losses.most);
     if (contract_is_lazy(&contract))
-        return step_or(step_new(exam, "replace-replica",
-                                "Replace the replica of %s on %s, which lacks snapshots that %s "
-                                "has: pactfs volume set %s --on NODES",
-                                name, losses.worst, losses.best, name),
-                       delete_snapshots(exam, volume, losses.most));
+        return step_or(
+            step_run_in_cell(
+                exam,
+                step_new(exam, "replace-replica",
+                         "Replace the replica of %s on %s, which lacks snapshots that "
+                         "%s has. NODES are the volume's nodes, with another in its place.",
+                         name, losses.worst, losses.best),
+                ARGV("volume", "set", name, "--on", "NODES")),
+            delete_snapshots(exam, volume, losses.most));
     if (losses.at_primary > losses.least)
         return step_run_in_cell(
             exam,
@@ -250,6 +248,16 @@ static struct step *salvage_former(const struct exam *exam, const struct volume_
     return NULL;
 }
 
+static struct step *repair_replica(const struct exam *exam, const struct volume_report *volume)
+{
+    EACH_ROW (replica, volume->evidence)
+        if (replica->trouble)
+            return step_new(exam, "repair-replica",
+                            "If this lasts a minute, the replica of %s on %s needs help: %s",
+                            volume->name, replica->name, replica->trouble);
+    return NULL;
+}
+
 static struct step *without_replica(const struct exam *exam, const struct volume_report *volume)
 {
     const struct rescue_report *refusal = &volume->rescue;
@@ -265,10 +273,12 @@ static struct step *without_replica(const struct exam *exam, const struct volume
                     "No complete replica of %s is left. Delete the volume, which keeps its lost "
                     "nodes from leaving, and restore a backup later.",
                     volume->name);
-    step_run_in_cell(exam, step, ARGV("volume", "delete", volume->name)); /* it asks first */
+    step_run_in_cell(exam, step, ARGV("volume", "delete", volume->name, "--yes"));
     step_loses(exam, step, "the changes since that backup");
     struct step *former = salvage_former(exam, volume);
-    return former ? step_or(former, step) : step;
+    struct step *repair = repair_replica(exam, volume); /* it may be complete, once it opens */
+    step = former ? step_or(former, step) : step;
+    return repair ? step_or(repair, step) : step;
 }
 
 /* An object that counts as lost may be intact in a store that does not answer. */
@@ -549,10 +559,10 @@ struct step *plan_standbys(const struct exam *exam)
         const struct standby_report *standby = &volume->standby;
         if (!standby->stalled.yes || !standby->remedy)
             continue;
-        struct step *step = step_new(exam, "restore-standby", "%s", standby->remedy);
-        return standby->role.is == ROLE_IS_STANDBY && !standby->connected.yes
-                   ? step_loses(exam, step, "with a forced promotion, the source's later changes")
-                   : step;
+        const bool promotes = standby->role.is == ROLE_IS_STANDBY && !standby->connected.yes;
+        return step_of_remedy(exam, "restore-standby", standby->remedy,
+                              promotes ? "with a forced promotion, the source's later changes"
+                                       : NULL);
     }
     return NULL;
 }
@@ -566,9 +576,7 @@ struct step *plan_imports(const struct exam *exam)
         if (!move->remedy)
             return step_wait(exam, "Wait, and keep both cells running: %s imports its chunks.",
                              volume->name);
-        struct step *step = step_new(exam, "resume-import", "%s", move->remedy);
-        step->loses = move->loses;
-        return step;
+        return step_of_remedy(exam, "resume-import", move->remedy, move->loses);
     }
     return NULL;
 }
@@ -605,11 +613,9 @@ struct step *plan_await_volumes(const struct exam *exam)
             return step_run_in_cell(
                 exam, step_new(exam, "inspect-volume", "See what %s needs.", volume->name),
                 ARGV("volume", "show", volume->name));
-        EACH_ROW (replica, volume->evidence)
-            if (replica->trouble)
-                return step_new(exam, "repair-replica",
-                                "If this lasts a minute, the replica of %s on %s needs help: %s",
-                                volume->name, replica->name, replica->trouble);
+        struct step *repair = repair_replica(exam, volume);
+        if (repair)
+            return repair;
         const char *slow = health.slow_disk;
         if (slow)
             return step_new(exam, "inspect-disk",
@@ -623,6 +629,18 @@ struct step *plan_await_volumes(const struct exam *exam)
     return NULL;
 }
 
+static struct step *read_diverged(const struct exam *exam, const struct home_facts *home,
+                                  const struct stored_facts *replica)
+{
+    struct step *step = salvage(exam, replica->name, replica->uuid, home);
+    INVARIANT(step); /* has_diverged: it is complete */
+    step->text = report_text(exam->arena,
+                             "%s When you have all that you need of %s, delete that home, or name "
+                             "it to doctor no more.",
+                             step->text, home->path);
+    return step;
+}
+
 struct step *plan_read_set_aside(const struct exam *exam)
 {
     const struct cell_facts *facts = exam->facts;
@@ -632,6 +650,6 @@ struct step *plan_read_set_aside(const struct exam *exam)
     EACH_ROW (home, facts->homes)
         EACH_ROW (replica, home->replicas)
             if (is_unused(facts, home) && has_diverged(facts, home, replica))
-                return salvage(exam, replica->name, replica->uuid, home);
+                return read_diverged(exam, home, replica);
     return NULL;
 }

@@ -80,6 +80,8 @@ const struct node_facts *unknown_address(const struct cell_facts *facts,
                                          const struct home_facts *home);
 /* Is a data disk neither in use nor about to be? */
 bool is_orphan(const struct cell_facts *facts, const struct data_disk_facts *disk);
+/* For a command: its name, or its UUID if a deleted volume and another share that. */
+const char *volume_word(const struct cell_facts *facts, const struct volume_report *volume);
 bool awaits_review(const struct entry_report *entry); /* of a quarantine */
 bool wait_is_told(const struct wait_report *wait);
 

@@ -359,6 +359,14 @@ bool needs_care(const struct volume_report *volume)
     return volume->health.is != IS_HEALTHY && !volume->deleted.n && !volume->elsewhere;
 }
 
+const char *volume_word(const struct cell_facts *facts, const struct volume_report *volume)
+{
+    EACH_ROW (other, facts->volumes)
+        if (other != volume && same_text(other->name, volume->name))
+            return volume->uuid;
+    return volume->name;
+}
+
 bool awaits_review(const struct entry_report *entry)
 {
     return (entry->kind.is == ENTRY_IS_REPLICA || entry->kind.is == ENTRY_IS_WITNESS) &&

@@ -39,7 +39,7 @@ static struct advised_command *last_command(const struct step *step)
     return &step->commands.at[step->commands.count - 1];
 }
 
-static struct step *add_words(const struct exam *exam, struct step *step, const char *const *words)
+struct step *step_add_words(const struct exam *exam, struct step *step, const char *const *words)
 {
     for (; *words; words++)
         *ADD_ROW(exam->arena, last_command(step)->argv) = *words;
@@ -56,14 +56,29 @@ struct step *step_run(const struct exam *exam, struct step *step, const char *no
                       const char *const *words)
 {
     add_command(exam, step, node);
-    return add_words(exam, add_words(exam, step, ARGV("pactfs")), words);
+    return step_add_words(exam, step_add_words(exam, step, ARGV("pactfs")), words);
+}
+
+/* Options go before a "--", which ends them. */
+static struct step *add_home(const struct exam *exam, struct step *step, const char *home)
+{
+    text_rows *argv = &last_command(step)->argv;
+    size_t end = 0;
+    while (end < argv->count && !same_text(argv->at[end], "--"))
+        end++;
+    step_add_words(exam, step, ARGV("", ""));
+    for (size_t i = argv->count - 1; i >= end + 2; i--)
+        argv->at[i] = argv->at[i - 2];
+    argv->at[end] = "--home";
+    argv->at[end + 1] = home;
+    return step;
 }
 
 struct step *step_run_on(const struct exam *exam, struct step *step, const struct node_facts *node,
                          const char *const *words)
 {
     step_run(exam, step, node->name, words);
-    return add_words(exam, step, ARGV("--home", home_path(exam->facts, node)));
+    return add_home(exam, step, home_path(exam->facts, node));
 }
 
 struct step *step_run_in_cell(const struct exam *exam, struct step *step, const char *const *words)
@@ -76,7 +91,7 @@ struct step *step_run_in_cell(const struct exam *exam, struct step *step, const 
             return step_run_on(exam, step, node, words);
     EACH_ROW (home, facts->homes)
         if (home->role.is == HOME_OF_ADMINISTRATOR && !home->removed)
-            return add_words(exam, step_run(exam, step, "", words), ARGV("--home", home->path));
+            return add_home(exam, step_run(exam, step, "", words), home->path);
     return any && !facts->scope.is ? step_run_on(exam, step, any, words)
                                    : step_run(exam, step, "", words);
 }
@@ -85,9 +100,10 @@ struct step *step_install_key(const struct exam *exam, struct step *step,
                               const struct node_facts *node)
 {
     add_command(exam, step, node->name);
-    return add_words(exam, step,
-                     ARGV("install", "-m", "600", "KEY",
-                          report_text(exam->arena, "%s/tls/ca.key", home_path(exam->facts, node))));
+    return step_add_words(
+        exam, step,
+        ARGV("install", "-m", "600", "KEY",
+             report_text(exam->arena, "%s/tls/ca.key", home_path(exam->facts, node))));
 }
 
 struct step *step_restart(const struct exam *exam, struct step *step, const struct node_facts *node,
@@ -96,6 +112,40 @@ struct step *step_restart(const struct exam *exam, struct step *step, const stru
     const char *home = home_path(exam->facts, node);
     step_run(exam, step, node->name, ARGV("down", home, "--force"));
     return step_run(exam, step, node->name, ARGV("up", home, flag, flag ? "--yes" : NULL));
+}
+
+/* The names of volumes need no quotes, so spaces separate the words. */
+static const char *const *split_words(struct arena *arena, const char *line)
+{
+    text_rows words = {};
+    for (const char *at = line; *at; at += *at == ' ') {
+        const int length = (int)strcspn(at, " ");
+        *ADD_ROW(arena, words) = report_text(arena, "%.*s", length, at);
+        at += length;
+    }
+    *ADD_ROW(arena, words) = NULL;
+    return words.at;
+}
+
+struct step *step_of_remedy(const struct exam *exam, const char *code, const char *remedy,
+                            const char *loses)
+{
+    static const char mark[] = ": pactfs ";
+    const char *end = strstr(remedy, mark), *sentence = remedy;
+    const bool is_forced = end && strstr(end, " --force");
+    for (const char *at = remedy; is_forced && (at = strstr(at, ". ")) && at < end; at += 2)
+        if (!strncmp(at, ". If ", 5) || !strncmp(at, ". Only if ", 10))
+            sentence = at + 2;
+    struct step *step = end ? step_new(exam, code, "%.*s:", (int)(end - sentence), sentence)
+                            : step_new(exam, code, "%s", remedy);
+    step->loses = loses;
+    if (end)
+        step_run_in_cell(exam, step, split_words(exam->arena, end + strlen(mark)));
+    if (is_forced && loses)
+        step_add_words(exam, step, ARGV("--yes"));
+    if (sentence == remedy)
+        return step;
+    return step_or(step_new(exam, code, "%.*s", (int)(sentence - 1 - remedy), remedy), step);
 }
 
 struct step *step_or(struct step *step, const struct step *otherwise)
@@ -110,7 +160,7 @@ void hint_here(struct exam *exam, struct finding *finding, const char *when,
                const char *const *words)
 {
     *ADD_ROW(exam->arena, finding->hints) =
-        step_run(exam, step_new(exam, "hint", "%s", when), "", words);
+        step_run_in_cell(exam, step_new(exam, "hint", "%s", when), words);
 }
 
 void hint_on(struct exam *exam, struct finding *finding, const struct node_facts *node,

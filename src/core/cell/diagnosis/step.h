@@ -20,6 +20,8 @@ step_loses(const struct exam *exam, struct step *step, const char *format, ...);
 /* On the machine of the named node; with "", on the observer's. */
 struct step *step_run(const struct exam *exam, struct step *step, const char *node,
                       const char *const *words);
+/* Appends to the last command. */
+struct step *step_add_words(const struct exam *exam, struct step *step, const char *const *words);
 /* With --home: on a node that answers; on whichever machine can administer the cell. */
 struct step *step_run_on(const struct exam *exam, struct step *step, const struct node_facts *node,
                          const char *const *words);
@@ -31,6 +33,10 @@ struct step *step_install_key(const struct exam *exam, struct step *step,
  * loses data. */
 struct step *step_restart(const struct exam *exam, struct step *step, const struct node_facts *node,
                           const char *flag);
+/* Of the `remedy` that a node has worded, which may end with ": pactfs WORDS". That command is run
+ * in this cell. If it is a last resort that `loses` something, it becomes the alternative. */
+struct step *step_of_remedy(const struct exam *exam, const char *code, const char *remedy,
+                            const char *loses);
 /* `otherwise` may be NULL. */
 struct step *step_or(struct step *step, const struct step *otherwise);
 
@@ -46,8 +52,15 @@ typedef struct step *plan_rule(const struct exam *exam);
 /* plan_machines.c */
 plan_rule plan_local_volume, plan_clocks, plan_stop_old_homes, plan_start_nodes, plan_addresses,
     plan_await_nodes, plan_adopt_disks, plan_bring_back, plan_registry, plan_give_up_disks,
-    plan_restore_key, plan_without_key, plan_space, plan_certificates, plan_upgrade, plan_links,
-    plan_members, plan_conflicts, plan_unsent, plan_exports, plan_etcd, plan_waits;
+    plan_restore_key, plan_without_key, plan_certificates, plan_upgrade, plan_links, plan_members,
+    plan_conflicts, plan_unsent, plan_exports, plan_etcd, plan_waits;
+/* plan_space.c */
+plan_rule plan_space;
+/* Deletes the old versions, for the reason in `text`. NULL: the volume keeps none. */
+struct step *step_drop_versions(const struct exam *exam, const struct volume_report *volume,
+                                const char *text);
+/* For a local volume. NULL: its disk is not short of space or inodes. */
+struct step *step_free_local(const struct exam *exam, const struct home_facts *home);
 /* plan_volumes.c */
 plan_rule plan_salvage, plan_rescue, plan_scrub, plan_add_node, plan_lost_data, plan_release,
     plan_remove_nodes, plan_imports, plan_splits, plan_standbys, plan_await_volumes,

@@ -118,7 +118,8 @@ DECLARE_REPORT(traffic_report, TRAFFIC_REPORT);
 
 /* Of the status of a local volume. */
 #define STORE_REPORT(F) \
-    F(FLAG, failed) F(FLAG, full) F(COUNT, problems) F(COUNT, unrepaired) F(SPACE, disk_use)
+    F(FLAG, failed) F(FLAG, full) F(COUNT, problems) F(COUNT, unrepaired) F(SPACE, disk_use) \
+    F(TEXTS, oldest_snapshots)
 DECLARE_REPORT(store_report, STORE_REPORT);
 
 /* `unreachable`: nodes that the catalog lists as alive, and that this one has not reached for a

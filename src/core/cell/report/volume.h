@@ -192,6 +192,7 @@ DECLARE_REPORT(rescue_report, RESCUE_REPORT);
     F(COUNT, recalled) F(COUNT, mended) F(COUNT, view_changes) F(COUNT, locks) \
     F(COUNT, live_bytes) F(COUNT, log_bytes) F(COUNT, problems) \
     F(COUNT, snapshot_count) F(MARK, size_reached) F(SPACE, volume_use) \
+    F(TEXTS, oldest_snapshots) \
     F(ROWS, no_space, place_report) F(ROWS, liars, faulty_report) F(PART, chunks, chunks_report) \
     F(ROWS, silent_clients, silent_client_report) F(COUNT, held_ms) SELF_REPORT(F) \
     F(PART, quotas, quotas_report) \

@@ -24,6 +24,8 @@
 #include "node/cell/volumes/relocate.h"
 #include "node/cell/volumes/trusted.h"
 
+#define CROWDED_PERCENT 90u /* of a disk with chunks; doctor warns of it a little later */
+
 struct reporter {
     struct cell *cell;
     const struct cell_volume *volume;
@@ -80,6 +82,22 @@ static void add_votes(struct reporter *r)
     r->report.undone = count_if(view->known, view->status.undone);
 }
 
+static bool lacks_disk_space(const struct volume_report *report)
+{
+    return report->disk_use.known || report->chunks.fullest_percent.n >= CROWDED_PERCENT;
+}
+
+static void add_holders(struct reporter *r, uint64_t chunk_bytes)
+{
+    struct store *store = host_store(r->volume);
+    const char *names[SPACE_SNAPSHOTS_TOLD];
+    const uint32_t count = space_oldest_snapshots(store, &r->arena, names);
+    space_add_volume(&r->report.volume_use.use, store, &r->volume->contract, chunk_bytes);
+    r->report.volume_use.known = true;
+    for (uint32_t i = 0; i < count; i++)
+        *ADD_ROW(&r->arena, r->report.oldest_snapshots) = names[i];
+}
+
 /* Only a complete replica knows the size. */
 static void add_size(struct reporter *r)
 {
@@ -94,8 +112,8 @@ static void add_size(struct reporter *r)
     if (!space_size_reached(store, &r->volume->contract))
         return;
     (void)chunks_overview(r->volume, &chunks); /* only the primary counts them */
-    space_add_volume(&r->report.volume_use.use, store, &r->volume->contract, chunks.counts.bytes);
-    r->report.size_reached = r->report.volume_use.known = true;
+    add_holders(r, chunks.counts.bytes);
+    r->report.size_reached = true;
 }
 
 static void add_row(struct reporter *r)
@@ -308,6 +326,8 @@ json_t *report_volume(struct cell *cell, const struct cell_volume *volume)
     add_row(&r);
     r.report.registry = flag_of(registry_outage(cell)[0] == '\0');
     vitals_of_volume(cell, volume, &r.arena, &r.report);
+    if (lacks_disk_space(&r.report) && r.report.live_bytes.known && !r.report.size_reached)
+        add_holders(&r, 0);
     r.report.replicas.known = true;
     for (uint32_t i = 0; i < count; i++)
         add_replica(&r, &at[i]);
