@@ -9,7 +9,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import harness
-from harness import site, until
+from harness import advice, site, until
 from harness.processes import run
 
 MIB = 1 << 20
@@ -222,7 +222,8 @@ class Stalled(Cells):
         repair()
         until('the new cell is silent', lambda: 'which does not answer, and still needs' in self.shown(old))
         self.assertIn('--force', old.run('volume', 'rescue', 'v', '--yes', code=1).stderr)
-        self.assertIn("has left for the cell 'new'", old.run('volume', 'rescue', 'v', '--yes', '--force').stdout)
+        with advice.ends(old, 'import-unfinished') as doctor:
+            self.assertIn("has left for the cell 'new'", doctor.follow('resume-import', 'Only if it is permanently lost', otherwise=True))
         self.assertEqual(moving.result().returncode, 1)
         self.assert_has(old)
         self.up(*self.new)

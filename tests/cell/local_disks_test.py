@@ -12,7 +12,7 @@ import signal
 import unittest
 
 import harness
-from harness import site
+from harness import advice, site
 from harness.processes import node_pid, run
 
 
@@ -94,6 +94,9 @@ class Cell(site.Case):
             site.write('/etc/updatedb.conf', text.encode())
             found = [one['subject'] for one in self.node.json('doctor', code=None)['findings'] if one['code'] == 'mount-indexed']
             self.assertEqual(where in found, is_named, text)
+        with advice.ends(self.node, 'mount-indexed') as doctor:
+            kind = doctor.notes(r'Add (\S+) to PRUNEFS in /etc/updatedb.conf')[1]
+            site.write('/etc/updatedb.conf', f'PRUNEFS="nfs {kind}"'.encode())
 
 
 class Homes(site.Case):

@@ -6,7 +6,7 @@ import os
 import shutil
 
 import harness
-from harness import site
+from harness import advice, site
 from harness.processes import free_port, run, until
 from standby_test import Sites
 
@@ -84,7 +84,9 @@ class Contact(Sites):
         self.assertIn('serves', cloud[0].run('standby', 'rejoin', 'work', code=1).stderr)
         self.assertIn('add --force', lab[0].run('standby', 'delete', 'work', '--yes', code=1).stderr)
         lab[0].run('standby', 'delete', 'work', '--yes', '--force', '--dry-run')
-        cloud[0].run('volume', 'delete', 'work', '--yes')
+        with advice.ends(lab[0], 'standby-split') as doctor:
+            doctor.advises('end-split', 'delete the first')
+            cloud[0].run('volume', 'delete', 'work', '--yes')
         until('the split is over', lambda: lab[0].json('standby', 'list')['standbys'] == [])
         self.put(lab, 'still here')
 

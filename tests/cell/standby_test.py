@@ -10,7 +10,7 @@ import time
 import unittest
 
 import harness
-from harness import site
+from harness import advice, site
 from harness.manual import steps
 from harness.processes import family_of, kill_all, text_of, until
 
@@ -60,6 +60,9 @@ class Degraded(Sites):
             self.assertNotIn('standby-degraded', self.findings(node))
         cloud[1].kill()
         until('doctor reports it on the primary and on the backup', lambda: all('standby-degraded' in self.findings(node) for node in lab))
+        with advice.ends(lab[0], 'standby-degraded') as doctor:
+            doctor.advises('restore-standby', "Check the nodes and disks of the cell 'cloud'")
+            cloud[1].up()
 
     def test_lost_source_is_reported_by_a_node_without_a_replica(self):
         lab, cloud = site.together(self.new_site, ['lab', 'cloud'])

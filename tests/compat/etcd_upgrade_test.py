@@ -11,7 +11,7 @@ import threading
 import unittest
 
 import trees
-from harness import machines as mm
+from harness import advice, machines as mm
 from stored_test import wait_healthy
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
@@ -137,10 +137,14 @@ class Upgrade(unittest.TestCase):
             node.up()
         log = pathlib.Path(node.home, 'registry/etcd.log')
         mm.until('the node refuses', lambda: 'voters stored as learners' in log.read_text(encoding='utf-8'))
-        self.assertEqual(self.doctor(node)['next']['code'], 'install-etcd')
-        self.assertFalse(self.newer.with_suffix('.ran').exists())
-        for node in self.nodes:
-            self.restart(node, self.newer, new)
+        with advice.ends(node, 'etcd-unfit') as doctor:
+            doctor.advises('install-etcd', r'Install the latest etcd 3\.5 as /usr/local/bin/etcd')
+            self.assertFalse(self.newer.with_suffix('.ran').exists())
+            self.install(node, self.newer, new)
+        with advice.ends(node, 'etcd-learners') as doctor:
+            doctor.notes('run each member on 3.5.26')
+            for node in self.nodes:
+                self.restart(node, self.newer, new)
         self.await_registry()
         for node in self.nodes:
             mm.until('the members are repaired', lambda: not self.finding(node, 'etcd-learners'))

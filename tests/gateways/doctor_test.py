@@ -6,7 +6,7 @@ import pathlib
 
 import harness
 import recipes
-from harness import site
+from harness import advice, site
 from harness.processes import run
 
 LEASES = '/proc/sys/fs/leases-enable'
@@ -54,7 +54,7 @@ class Exports(site.Case):
 
     def test_configurations(self):
         self.node, = self.cell(1)
-        self.node.run('volume', 'create', 'v', 'replicas=2', 'least=1')
+        self.node.run('volume', 'create', 'v', 'replicas=1')
         where = self.node.mount('v', where=self.path('my work'))
         self.addCleanup(self.node.umount, where)
         os.symlink('./my work', self.path('link'))
@@ -68,6 +68,12 @@ class Exports(site.Case):
         for files, expected in CASES:
             with self.subTest(files):
                 self.assertEqual(self.missing(files), expected)
+        samba = pathlib.Path('/etc', SAMBA)
+        samba.write_text(f'[a]\npath = {where}\n')
+        with advice.ends(self.node, 'export-unsafe') as doctor:
+            for setting, section, file in ('oplocks = no', '', samba), (LISTINGS, '[global]\n', rf'the section \[global\] of {samba}'):
+                doctor.advises('fix-export', f'Put `{setting}` into {file},')
+                samba.write_text(f'{samba.read_text()}{section}{setting}\n')
         leases.write_text('0\n')
         self.assertEqual(self.missing(CASES[0][0]), [])
         self.assertIn('fs.leases-enable=0', self.node.run('volume', 'show', 'v').stdout)

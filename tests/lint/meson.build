@@ -18,4 +18,5 @@ test('commands', python, suite: 'lint', args: [files('../../scripts/commands.py'
 test('contract_keys', python, suite: 'lint', args: [files('../../scripts/contract_keys.py'), pactfs, '--check'])
 test('includes', python, suite: 'lint', args: [files('includes.py'), meson.project_source_root()])
 test('deletions', python, suite: 'lint', args: [files('deletions.py'), meson.project_source_root()])
+test('findings', python, suite: 'lint', args: [files('findings.py'), meson.project_source_root()])
 test('wording', python, suite: 'lint', args: [files('wording.py'), meson.project_source_root()])

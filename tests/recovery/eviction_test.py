@@ -3,11 +3,12 @@
 """A silent client is named and waited for, also by a new primary, until an administrator evicts it."""
 import fcntl
 import os
+import re
 import signal
 import subprocess
 
 import harness
-from harness import site, supervisor
+from harness import advice, site, supervisor
 from harness.processes import PATIENCE_S, node_pid, signal_all, until, wait_gone
 
 
@@ -139,12 +140,13 @@ class Eviction(site.Case):
         self.assertEqual(held['state'], 'held')
         self.failing_umount()
         self.assertNotRegex(self.laptop.run('unsent', 'list').stdout, f'To send|{held["id"]}')
-        self.assertEqual(self.laptop.json('doctor', code=4)['next']['code'], 'recover-unsent')
-        os.unlink(f'{folder}/filler')
-        self.laptop.mount('v')
-        kept, = self.laptop.json('unsent', 'list')['unsent']
-        self.laptop.run('unsent', 'recover', kept['id'], self.path('saved'))
-        self.assertEqual(site.read(self.path('saved', 'files', 'letter')), b'last')
+        with advice.ends(self.laptop, 'unsent-changes') as doctor:
+            doctor.advises('recover-unsent')
+            os.unlink(f'{folder}/filler')
+            self.laptop.mount('v')
+            recover = re.search(r'(pactfs unsent .*recover \w+) (\S+)', doctor.follow('recover-unsent'))
+            doctor.paste(recover[0])
+        self.assertEqual(site.read(self.path(recover[2], 'files', 'letter')), b'last')
 
     def test_a_program_that_lost_a_change_is_fenced_until_the_recovery(self):
         self.begin(2, 'replicas=2', 'failover=6s')

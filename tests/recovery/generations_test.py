@@ -10,7 +10,7 @@ import subprocess
 import unittest
 
 import harness
-from harness import site, until
+from harness import advice, site, until
 from harness.processes import signal_all
 
 soak = unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'in the soak tier')
@@ -200,12 +200,11 @@ class OldImage(Case):
         self.assertEqual(files(old, 'forked'), {'newest'})
         self.assertEqual(self.kept_files(new, 'forked'), {'new'})
         until('status shows it', lambda: 'n2 has data in quarantine' in old.run('status', code=None).stdout)
-
-        def is_warned():
-            return 'replica-in-quarantine' in [finding['code'] for finding in old.json('doctor', old.home, code=None)['findings']]
-        until('the other node warns', is_warned)
-        new.run('quarantine', 'acknowledge', *quarantined(new, 'forked'))
-        until('the warning ends', lambda: not is_warned())
+        with advice.ends(old, 'replica-in-quarantine', 'quarantine') as doctor:
+            doctor.follow('read-quarantine', DIR=self.path('read'))
+            self.assertEqual(os.listdir(self.path('read')), ['new'])
+            new.run('umount', self.path('read'))
+            doctor.follow('purge-quarantine', otherwise=True)
 
     def test_mount_knows_a_later_view_than_the_restored_cell(self):
         node, = self.cell(1)

@@ -8,7 +8,7 @@ import shutil
 import signal
 
 import harness
-from harness import site, until
+from harness import advice, site, until
 from harness.manual import steps
 from harness.processes import text_of
 
@@ -134,8 +134,8 @@ class Guide(site.Case):
             rescuer.run('leave', node.name, '--yes')
         new = self.machine('new')
         self.assertIn('tls/ca.key', new.run('join', rescuer.invite(), new.home, '--listen', new.address, code=1).stderr)
-        line = until('doctor asks for the key', lambda: re.search(r'install .*', rescuer.run('doctor', code=None).stdout))[0]
-        rescuer.shell(line.replace(' KEY ', f' {holders[0].home}/tls/ca.key '))
+        with advice.ends(rescuer, 'authority-key-missing') as doctor:
+            doctor.follow('restore-key', KEY=f'{holders[0].home}/tls/ca.key')
         until('the key is passed on', lambda: os.path.exists(f'{other.home}/tls/ca.key'))
         new.join(rescuer)
 

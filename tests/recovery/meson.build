@@ -20,11 +20,12 @@ recovery_tests += ['data_disks', 'buckets']
 recovery_tests += 'power_cut'
 recovery_tests += 'inode_numbers'
 recovery_tests += ['alerts', 'command_log', 'replacement']
+recovery_tests += ['advice_space', 'advice_machines', 'advice_cell']
 
 begin_at = executable('begin_at', 'begin_at.c', dependencies: libpactfs_dep)
 hold_open = executable('hold_open', 'hold_open.c', dependencies: libpactfs_dep)
 foreach name : recovery_tests
-  test('recovery_' + name, python, suite: 'recovery', args: files(name + '_test.py'), depends: [pactfs, begin_at, hold_open],
-    env: {'PACTFS': pactfs.full_path(), 'BEGIN_AT': begin_at.full_path(), 'HOLD_OPEN': hold_open.full_path()},
+  test('recovery_' + name, python, suite: 'recovery', args: files(name + '_test.py'), depends: [pactfs, pactfs_next, begin_at, hold_open],
+    env: {'PACTFS': pactfs.full_path(), 'PACTFS_NEXT': pactfs_next.full_path(), 'BEGIN_AT': begin_at.full_path(), 'HOLD_OPEN': hold_open.full_path()},
     timeout: 600, priority: 1) # long ones first
 endforeach

@@ -7,7 +7,7 @@ import signal
 import subprocess
 
 import harness
-from harness import site, until
+from harness import advice, site, until
 from harness.processes import free_port, run, signal_all
 
 
@@ -142,9 +142,10 @@ class Restore(site.Case):
         self.expect_facts([n1, n2, n3, n4])
         self.assertIn('rack=new', n4.run('node', 'set', 'n1').stdout)
         self.assertIn('label/node/1', findings(n1)['registry-conflict'])
-        for node in (n3, n4):
-            os.remove(f'{node.home}/registry.superseded')
-        self.assertNotIn('registry-conflict', findings(n1))
+        with advice.ends(n1, 'registry-conflict') as doctor:
+            for node in (n3, n4):
+                doctor.advises('review-conflicts', f'delete {node.home}/registry.superseded on {node}')
+                os.remove(f'{node.home}/registry.superseded')
         self.assertEqual(self.add_node('n5', n1).json('status')['node']['number'], 5)
 
     def start_etcd(self, port):

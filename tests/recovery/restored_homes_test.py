@@ -6,7 +6,7 @@ import shutil
 import time
 
 import harness
-from harness import site, until
+from harness import advice, site, until
 from harness.processes import run
 
 
@@ -60,8 +60,8 @@ class RestoredHomes(site.Case):
         for node in nodes:
             until(f'doctor on {node} reports the loss', lambda: 'changes-lost' in findings(node))
         self.assertIn('v has lost committed changes', witness.run('status', code=None).stdout)
-        step = until('nothing else is wrong', lambda: (step := doctor(n1)['next'])['code'] == 'acknowledge-loss' and step)
-        witness.run(*step['commands'][0]['argv'][1:])
+        with advice.ends(n1, 'changes-lost') as adviser:
+            adviser.follow('acknowledge-loss')
         until('the warning ends', lambda: doctor(n1)['state'] == 'healthy')
 
     def restore_from_before_the_volume(self):
