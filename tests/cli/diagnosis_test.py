@@ -149,6 +149,29 @@ class Diagnosis(unittest.TestCase):
         cell.volume.update(writes=False)
         self.check(cell, release)
 
+    def test_a_node_of_0_6_does_not_say_which_volume_fills_its_disk(self):
+        cell = Cell()
+        volumes = [{'name': 'v', 'contract': 'preset = strong\nversions = write(7d)', 'live_bytes': 9}, {'name': 'w', 'contract': 'preset = strong', 'live_bytes': 90}]
+        cell.status[2].update(disks=[{'path': '/2', 'home': True, 'state': 'ok', 'total': 100, 'available': 1}], disk_use={'versions': 9}, volumes=volumes)
+        self.check(cell, 'volume set v versions=none --yes --home /1; clean v --home /1')
+        volumes[1].update(contract=volumes[0]['contract'])
+        self.check(cell, 'free-space')
+        volumes[1].update(contract='preset = strong', snapshot_count=1)
+        cell.status[2].update(disk_use={'snapshots': 90})
+        self.check(cell, 'snapshot list w --home /1; snapshot delete w NAME --home /1; clean w --home /1')
+
+    def test_a_quarantine_that_fills_a_disk(self):
+        cell = Cell()
+        cell.status[2].update(disks=[{'path': '/2', 'home': True, 'state': 'ok', 'total': 100, 'available': 1}], disk_use={'quarantine': 90})
+        cell.homes[2].update(quarantine=[{'kind': 'chunks', 'id': 'c'}])
+        self.check(cell, 'quarantine delete c --yes --home /2')
+        cell.homes[1].update(quarantine=[{'kind': 'replica', 'id': 'held'}])
+        self.check(cell, 'quarantine mount held DIR --home /1', 'quarantine delete held --yes --home /1')
+
+    def test_a_wait_s_loss_is_confirmed(self):
+        (cell := Cell()).status[2].update(waits=[wait(remedy='Purge it.', command=['volume', 'purge', 'v'], loses='v')])
+        self.check(cell, 'volume purge v --home /1 --yes')
+
     def test_each_fragment_needs_a_node(self):
         cell = Cell()
         cell.volume.update(contract='preset = large\ncold = rs(4+2)', health='degraded', chunks={'unplaceable': 1})
