@@ -55,7 +55,8 @@ static struct tenant tenant_of(const struct exam *exam, const struct volume_repo
     return (struct tenant){.name = volume->name,
                            .retention = retention_of(exam->arena, volume),
                            .oldest_snapshots = volume->oldest_snapshots,
-                           .has_snapshots = volume->snapshot_count.n > 0};
+                           .has_snapshots =
+                               volume->snapshot_count.n || volume->oldest_snapshots.count};
 }
 
 static struct step *run_for(const struct exam *exam, struct step *step, const struct tenant *tenant,
@@ -304,17 +305,29 @@ static uint64_t chunks_on_a_disk(const struct volume_report *volume)
     return (chunks->bytes.n - chunks->s3_bytes.n) / chunks->disks.n * contract.replicas;
 }
 
+/* Only the primary counts them, so a row of the list may lack them. */
+static const struct volume_report *with_chunks(const struct cell_facts *facts,
+                                               const struct volume_report *row)
+{
+    EACH_ROW (node, facts->nodes) {
+        const struct volume_report *own = replica_on_node(node, row->uuid);
+        if (own && own->chunks.known)
+            return own;
+    }
+    return row;
+}
+
 /* `bytes` belong to no replica. */
 static struct step *free_rest(const struct exam *exam, const char *place, uint64_t bytes)
 {
     const struct volume_report *best = NULL;
     uint64_t all = 0;
-    EACH_ROW (node, exam->facts->nodes)
-        EACH_ROW (volume, node->status.volumes) { /* only its primary counts the chunks */
-            all += chunks_on_a_disk(volume);
-            if (chunks_on_a_disk(volume) > (best ? chunks_on_a_disk(best) : 0))
-                best = volume;
-        }
+    EACH_ROW (row, exam->facts->volumes) {
+        const struct volume_report *volume = with_chunks(exam->facts, row);
+        all += chunks_on_a_disk(volume);
+        if (chunks_on_a_disk(volume) > (best ? chunks_on_a_disk(best) : 0))
+            best = volume;
+    }
     if (!best || all < bytes / CHUNKS_LEAST)
         return step_new(exam, CODE,
                         "Other data fills %s. Delete files outside the directories of PactFS, or "
