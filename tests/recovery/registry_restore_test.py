@@ -143,8 +143,8 @@ class Restore(site.Case):
         self.assertIn('rack=new', n4.run('node', 'set', 'n1').stdout)
         self.assertIn('label/node/1', findings(n1)['registry-conflict'])
         with advice.ends(n1, 'registry-conflict') as doctor:
+            doctor.advises('review-conflicts', '|'.join(f'delete {node.home}/registry.superseded on {node}' for node in (n3, n4)))
             for node in (n3, n4):
-                doctor.advises('review-conflicts', f'delete {node.home}/registry.superseded on {node}')
                 os.remove(f'{node.home}/registry.superseded')
         self.assertEqual(self.add_node('n5', n1).json('status')['node']['number'], 5)
 

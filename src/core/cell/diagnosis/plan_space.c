@@ -8,7 +8,7 @@
 
 #define CODE         "free-space"
 #define TOLD_PART    20u /* of the largest holder: a smaller one is no alternative */
-#define CHUNKS_LEAST 2u  /* chunks explain the rest of a disk if they may be half of it */
+#define CHUNKS_LEAST 4u  /* chunks are blamed from a quarter on, because disks get unequal parts */
 
 /* A volume of the cell, or a local one. */
 struct tenant {
