@@ -12,7 +12,7 @@ import subprocess
 import urllib.request
 
 import harness
-from harness import advice, site, until
+from harness import advice, until
 from harness.processes import free_port, run, signal_all
 from restored_homes_test import restore_image, take_image, wait_for_members
 
