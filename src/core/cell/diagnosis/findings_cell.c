@@ -22,8 +22,8 @@ KIND(key_missing, "authority-key-missing", LAYER_MACHINE, 0,
      "No running node has the authority's key", NULL);
 KIND(volumes_unknown, "volumes-unknown", LAYER_VOLUME, 0,
      "The list of volumes is incomplete", NULL);
-KIND(controller_waits, "waiting", LAYER_CONTROLLER, 0, "Work on @ stands still",
-     "Work on @ stands still");
+KIND(controller_waits, "waiting", LAYER_CONTROLLER, 0, "Background work is waiting (@)",
+     "Background work is waiting (@)");
 /* clang-format on */
 
 /* A member whose node is down is that node's finding. */
