@@ -88,13 +88,14 @@ class Usage(cell.Mounting):
         self.assertRegex(self.pactfs('volume', 'show', 'v'), 'to list them: pactfs volume .*locks v')
 
         waiter = subprocess.Popen([b'flock', os.fsencode(here.where) + b'/odd\n\xff', b'true'])
-        self.wait_for('the waiter is listed', lambda: self.locks()[-1][1:] == ('flock', True, 0, None, True, 'b'))
+        self.wait_for('the waiter is listed', lambda: self.locks()[0][1:] == ('flock', True, 0, None, True, 'b'))
+        self.assertEqual(self.locks()[1], ('/odd\\x0a\\xff', 'flock', False, 0, None, False, 'laptop'))
         waiter.kill()
         waiter.wait()
 
         def row():
             return next(row for row in self.listed('clients') if row['machine'] == 'laptop')
-        self.assertEqual(self.locks()[1], ('/busy', 'fcntl', True, 7, 7, False, 'laptop'))
+        self.wait_for('the waiter has gone', lambda: self.locks()[1] == ('/busy', 'fcntl', True, 7, 7, False, 'laptop'))
         self.wait_for('the other mount is idle', lambda: self.listed('clients')[0]['idle_ms'] >= 1000)
         self.assertLess(row()['idle_ms'], self.listed('clients')[0]['idle_ms'])
         laptop.process.send_signal(signal.SIGSTOP)

@@ -16,6 +16,7 @@
 #include "node/report_json.h"
 
 #define ANSWER_BYTES_MAX (WIRE_TEXT_MAX / 2)
+#define WAITERS_MAX      64u /* whose holders are sought: each is compared with every lock */
 
 json_t *usage_answer(struct usage_report *report)
 {
@@ -34,6 +35,30 @@ json_t *usage_answer(struct usage_report *report)
         (of_locks ? &report->omitted_locks : &report->omitted_clients)->n += omitted;
         *count -= omitted;
     }
+}
+
+static bool ends_before(const struct lock_report *lock, const struct lock_report *other)
+{
+    return lock->end.known && lock->end.n < other->start.n;
+}
+
+static bool blocks(const struct lock_report *held, const struct lock_report *waiter)
+{
+    return held->inode.n == waiter->inode.n &&
+           (held->kind.is == LOCKED_BY_DELEGATION ||
+            (held->kind.is == waiter->kind.is && (held->exclusive.yes || waiter->exclusive.yes) &&
+             !ends_before(held, waiter) && !ends_before(waiter, held)));
+}
+
+enum lock_rank usage_lock_rank(const struct lock_report *lock, const struct usage_report *listed)
+{
+    if (lock->waiting.yes)
+        return RANK_WAITS;
+    for (size_t i = 0;
+         i < listed->locks.count && i < WAITERS_MAX && listed->locks.at[i].waiting.yes; i++)
+        if (blocks(lock, &listed->locks.at[i]))
+            return RANK_BLOCKS;
+    return RANK_OTHER;
 }
 
 /* --- merging --- */
@@ -131,9 +156,20 @@ static int compare_locks(const void *left, const void *right)
 {
     const struct lock_report *a = left, *b = right;
     int order = strcmp(or_empty(a->path), or_empty(b->path));
-    order = order ? order : a->waiting.yes - b->waiting.yes;
     order = order ? order : (a->start.n > b->start.n) - (a->start.n < b->start.n);
     return order ? order : strcmp(or_empty(a->session), or_empty(b->session));
+}
+
+static void sort_locks(struct usage_report *all, struct arena *arena)
+{
+    struct usage_report ranked = {.locks.known = all->locks.known};
+    if (all->locks.count)
+        qsort(all->locks.at, all->locks.count, sizeof *all->locks.at, compare_locks);
+    for (enum lock_rank rank = 0; rank < LOCK_RANKS; rank++)
+        EACH_ROW (lock, all->locks)
+            if (usage_lock_rank(lock, &ranked) == rank)
+                *ADD_ROW(arena, ranked.locks) = *lock;
+    all->locks = ranked.locks;
 }
 
 /* --- the request --- */
@@ -171,8 +207,7 @@ static void gathered(void *ctx, const struct call_set *set)
     hash_free(&merge.sessions);
     if (all.clients.count)
         qsort(all.clients.at, all.clients.count, sizeof *all.clients.at, compare_clients);
-    if (all.locks.count)
-        qsort(all.locks.at, all.locks.count, sizeof *all.locks.at, compare_locks);
+    sort_locks(&all, &arena);
     ask_finish(ask, usage_answer(&all));
 }
 

@@ -19,6 +19,11 @@ void request_volume_usage(struct ask *ask);
 /* Omits rows until the answer fits into a message. */
 json_t *usage_answer(struct usage_report *report);
 
+/* The order of a list of locks. Its end is omitted first, so the contended locks stay. */
+enum lock_rank { RANK_WAITS, RANK_BLOCKS, RANK_OTHER, LOCK_RANKS };
+/* `listed` has the locks that come before it, so it begins with the waiters. */
+enum lock_rank usage_lock_rank(const struct lock_report *lock, const struct usage_report *listed);
+
 /* usage_here.c: "volume-usage-here". */
 void request_volume_usage_here(struct ask *ask);
 

@@ -29,6 +29,7 @@ struct survey_here {
     struct arena arena, scratch;
     struct usage_report report;
     struct hash_table sessions; /* of known_session */
+    enum lock_rank rank;        /* of the locks that are being listed */
     struct feed_names names;
     struct feed_name *name_of[USAGE_ROWS_MAX]; /* for each lock; or NULL */
 };
@@ -124,6 +125,8 @@ static void add_session(void *ctx, const struct usage_session *session)
 
 static void add_row(struct survey_here *s, uint64_t session, struct lock_report lock)
 {
+    if (usage_lock_rank(&lock, &s->report) != s->rank)
+        return;
     if (s->report.locks.count == USAGE_ROWS_MAX) {
         s->report.omitted_locks.n++;
         return;
@@ -162,6 +165,21 @@ static void add_lock(void *ctx, uint64_t session, const struct lock *lock,
         add_delegated(s, session, lock->ino);
     else
         add_row(s, session, row);
+}
+
+static void skip_session(void *ctx, const struct usage_session *session)
+{
+    (void)ctx;
+    (void)session;
+}
+
+/* One pass for each rank, so that a full list has the contended locks. */
+static void add_replica(struct survey_here *s, struct replica_manager *manager)
+{
+    const enum lock_rank passes = s->report.locks.known ? LOCK_RANKS : 1;
+    for (s->rank = 0; s->rank < passes; s->rank++)
+        manager->ops->usage(manager,
+                            &(struct rm_usage){s->rank ? skip_session : add_session, add_lock, s});
 }
 
 /* --- paths --- */
@@ -251,7 +269,7 @@ static void await_descriptions(struct env_timer *timer)
     struct replica_manager *manager = volume ? host_manager(volume) : NULL;
     add_connected(s);
     if (manager && manager->ops->usage) {
-        manager->ops->usage(manager, &(struct rm_usage){add_session, add_lock, s});
+        add_replica(s, manager);
         s->names.store = host_store(volume);
         want_paths(s);
     }
