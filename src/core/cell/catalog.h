@@ -41,7 +41,7 @@ struct cell_node {
      * 1970, 0: not known */
     bool looked_at, gone;
     uint64_t gone_ms;
-    uint64_t silent_ns;     /* when it did not answer overview.c's question; 0: it did */
+    bool silent;            /* it has not answered overview.c's last question */
     uint64_t leave_seen_ns; /* blockers.c: since when its removal is awaited; 0: it is not */
 };
 
@@ -83,6 +83,7 @@ struct cell_volume {
         uint64_t uneven_ns; /* since when a replica should be elsewhere; 0: none should */
     } balance;
     uint32_t told_primary; /* overview.c: who was the primary when that looked last; 0: not known */
+    bool told_deleted;     /* likewise */
     struct host *host;     /* this node's replica, or NULL; the row stays while there is one */
 };
 

@@ -25,8 +25,8 @@
 #include "node/metrics/quotas.h"
 #include "node/volume_health.h"
 
-#define SILENT_MS    5000u /* a node that did not answer counts as gone for so long */
-#define BLIPS        3u    /* the registry has to be lost for so many seconds to be told of */
+#define TOGETHER_MS  15000u /* nodes that go or return within this time do so for one reason */
+#define BLIPS        3u     /* the registry has to be lost for so many seconds to be told of */
 #define FIGURES_MS   3000u
 #define VOLUMES_TOLD 300u /* in one answer; those that are not well come first */
 #define MS_OF_NS     UINT64_C(1000000)
@@ -52,6 +52,9 @@ struct overview {
     uint64_t looked_ns;
     struct rates rates;
     uint64_t registry_lost; /* for so many looks */
+    bool partitioned;
+    uint64_t turned_ms; /* when that last changed */
+    bool asks_silent;
 };
 
 static uint64_t wall_ms(const struct cell *cell)
@@ -77,8 +80,53 @@ static bool is_gone(const struct cell *cell, const struct cell_node *node)
     if (number == cell->file.node)
         return false;
     return (cell->catalog->known && !node_alive(cell, number)) ||
-           transport_trouble(cell->transport, number)[0] ||
-           (node->silent_ns && cell_now(cell) - node->silent_ns < SILENT_MS * CELL_MS);
+           transport_trouble(cell->transport, number)[0] || node->silent;
+}
+
+static struct event own_event(const struct overview *overview, enum event_kind kind)
+{
+    struct event event = {.kind = kind, .at_ms = wall_ms(overview->cell)};
+    name_of(overview->cell, overview->cell->file.node, event.node);
+    return event;
+}
+
+/* This node has seen it go. One that was never there may only start later. */
+static bool is_lost(const struct cell *cell, const struct cell_node *node)
+{
+    return is_gone(cell, node) && node->looked_at && (!node->gone || node->gone_ms);
+}
+
+/* A node that loses most others cannot tell whose fault that is, so it blames none of them. */
+static void look_at_partition(struct overview *overview)
+{
+    struct cell *cell = overview->cell;
+    const struct cell_node *nodes = cell->catalog->nodes, *end = nodes + cell->catalog->node_count;
+    const bool isolated = cell->partition.deaf || cell->partition.mute;
+    struct name_list lost = {.count = 0};
+    for (const struct cell_node *node = nodes; node < end; node++)
+        if (is_lost(cell, node))
+            name_list_add(&lost, node->record.name);
+    if (overview->partitioned == (isolated || 2 * lost.count > cell->catalog->node_count))
+        return;
+    overview->partitioned = !overview->partitioned;
+    struct event event =
+        own_event(overview, overview->partitioned ? EVENT_PARTITIONED : EVENT_RECONNECTED);
+    overview->turned_ms = event.at_ms;
+    name_list_end(&lost);
+    if (overview->partitioned && !isolated)
+        event.others = lost;
+    for (const struct cell_node *node = nodes; node < end && event.others.count; node++)
+        if (is_lost(cell, node) && node->gone_ms + TOGETHER_MS > event.at_ms)
+            events_withdraw(&overview->events, node->record.name, node->gone_ms);
+    events_add(&overview->events, &event);
+}
+
+/* Is a node's loss or return only a part of this node's partition, or of its end? */
+static bool is_explained(const struct overview *overview, bool gone, uint64_t now_ms)
+{
+    const struct partition *partition = &overview->cell->partition;
+    return partition->deaf || partition->mute ||
+           (gone == overview->partitioned && now_ms < overview->turned_ms + TOGETHER_MS);
 }
 
 static void look_at_node(struct overview *overview, struct cell_node *node)
@@ -90,7 +138,8 @@ static void look_at_node(struct overview *overview, struct cell_node *node)
     if (node->looked_at && gone != node->gone) {
         event.kind = gone ? EVENT_LOST : EVENT_BACK;
         memcpy(event.node, node->record.name, sizeof event.node);
-        if (gone || node->gone_ms) /* else it has joined, or starts later than this one */
+        /* Without gone_ms it has joined, or starts later than this one. */
+        if ((gone || node->gone_ms) && !is_explained(overview, gone, event.at_ms))
             events_add(&overview->events, &event);
         node->gone_ms = gone ? event.at_ms : 0;
     }
@@ -98,13 +147,77 @@ static void look_at_node(struct overview *overview, struct cell_node *node)
     node->gone = gone;
 }
 
-static void look_at_volume(struct overview *overview, struct cell_volume *volume)
+static void look_at_nodes(struct overview *overview)
+{
+    look_at_partition(overview);
+    for (uint32_t i = 0; i < overview->cell->catalog->node_count; i++)
+        look_at_node(overview, &overview->cell->catalog->nodes[i]);
+}
+
+/* A question from before the end of a partition may time out after it, and then shows nothing. */
+static void note_answers(struct overview *overview, const struct gathered *all, uint32_t count)
+{
+    const bool has_just_ended =
+        !overview->partitioned &&
+        wall_ms(overview->cell) - overview->turned_ms < 2 * (uint64_t)GATHER_NODE_MS;
+    for (uint32_t i = 0; i < count; i++) {
+        struct cell_node *node = cell_node(overview->cell, all[i].node);
+        if (node && (all[i].answer || !has_just_ended))
+            node->silent = !all[i].answer;
+    }
+    look_at_nodes(overview);
+}
+
+static void silent_were_asked(void *ctx, const struct call_set *set)
+{
+    struct overview *overview = ctx;
+    overview->asks_silent = false;
+    if (!overview->cell->stopping)
+        note_answers(overview, set->of, set->count);
+}
+
+/* Only an answer shows that a silent node is back, and the dashboard may have stopped asking. */
+static void ask_silent(struct overview *overview)
+{
+    struct cell *cell = overview->cell;
+    struct call_set silent = {.at_once = GATHER_AT_ONCE};
+    for (uint32_t i = 0; i < cell->catalog->node_count; i++) {
+        const struct cell_node *node = &cell->catalog->nodes[i];
+        if (node->silent && !transport_trouble(cell->transport, node->record.number)[0])
+            call_set_add(&silent, node->record.number, GATHER_NODE_MS);
+    }
+    if (!silent.count || overview->asks_silent || cell->stopping)
+        return;
+    overview->asks_silent = true;
+    call_nodes(cell, &silent, json_pack("{s:s}", "request", "nodes"), silent_were_asked, overview);
+}
+
+static uint64_t started_ms(const struct cell *cell)
+{
+    return wall_ms(cell) - (cell_now(cell) - cell->started_ns) / MS_OF_NS;
+}
+
+static void look_at_deletion(struct overview *overview, struct cell_volume *volume)
+{
+    const bool deleted = volume->record.deleted != 0;
+    struct event event = {.kind = deleted ? EVENT_DELETED : EVENT_RESTORED,
+                          .at_ms = wall_ms(overview->cell)};
+    if (deleted == volume->told_deleted)
+        return;
+    volume->told_deleted = deleted;
+    memcpy(event.volume, volume->record.name, sizeof event.volume);
+    if (!deleted || (uint64_t)volume->record.deleted >= started_ms(overview->cell) / 1000)
+        events_add(&overview->events, &event);
+}
+
+/* A deletion changes the view to end the primary's term, and no node takes over. */
+static void look_at_primary(struct overview *overview, struct cell_volume *volume)
 {
     struct event event = {.kind = EVENT_PRIMARY, .at_ms = wall_ms(overview->cell)};
     uint32_t primary = volume->view.number ? volume->view.primary : 0;
     if (primary == 0 || primary == volume->told_primary)
         return;
-    if (volume->told_primary) {
+    if (volume->told_primary && !volume->record.deleted) {
         name_of(overview->cell, primary, event.node);
         name_of(overview->cell, volume->told_primary, event.was);
         memcpy(event.volume, volume->record.name, sizeof event.volume);
@@ -116,7 +229,7 @@ static void look_at_volume(struct overview *overview, struct cell_volume *volume
 static void look_at_registry(struct overview *overview)
 {
     bool lost = registry_trouble(overview->cell)[0] != '\0';
-    struct event event = {.kind = EVENT_REGISTRY_BACK, .at_ms = wall_ms(overview->cell)};
+    struct event event = own_event(overview, EVENT_REGISTRY_BACK);
     if (!lost && overview->registry_lost >= BLIPS)
         events_add(&overview->events, &event);
     overview->registry_lost = lost ? overview->registry_lost + 1 : 0;
@@ -201,11 +314,14 @@ struct load_report overview_load(const struct overview *overview)
 void overview_tick(struct overview *overview)
 {
     struct cell *cell = overview->cell;
-    for (uint32_t i = 0; i < cell->catalog->node_count; i++)
-        look_at_node(overview, &cell->catalog->nodes[i]);
-    for (struct cell_volume *v = cell->catalog->volumes; v; v = v->next)
-        if (!view_is_away(&v->view))
-            look_at_volume(overview, v);
+    look_at_nodes(overview);
+    ask_silent(overview);
+    for (struct cell_volume *v = cell->catalog->volumes; v; v = v->next) {
+        if (view_is_away(&v->view))
+            continue;
+        look_at_deletion(overview, v);
+        look_at_primary(overview, v);
+    }
     look_at_registry(overview);
     note_figures(overview);
 }
@@ -221,17 +337,13 @@ static void add_node(struct cell *cell, json_t *row, const struct gathered *said
         "disk_use",     "home",         "wire",           "clock",
         "clones",       "quarantine",   "saved_registry", "registry_refused",
         "unregistered", "written_back", "waits"};
-    struct cell_node *node = cell_node(cell, (uint32_t)json_get_integer(row, "number"));
+    const struct cell_node *node = cell_node(cell, (uint32_t)json_get_integer(row, "number"));
     json_object_set_new(row, "answers", json_boolean(said && said->answer));
     if (said && said->answer) {
         LOCAL_ARENA(arena);
         json_object_set_new(
             row, "current",
             json_boolean(status_has_registry(REPORT_OF(status_report, said->answer, &arena))));
-    }
-    if (node && said) {
-        node->silent_ns = said->answer ? 0 : cell_now(cell);
-        look_at_node(cell->overview, node);
     }
     if (node && node->gone)
         json_object_set_new(row, "gone_ms", json_number(node->gone_ms));
@@ -322,6 +434,7 @@ static json_t *compose_now(struct cell *cell, const struct gathered *all, uint32
     char uuid[33];
     uint64_t now = wall_ms(cell);
     json_t *evidence = evidence_in(all, count);
+    note_answers(cell->overview, all, count);
     record_uuid_print(cell->file.uuid, uuid);
     json_t *json =
         json_pack("{s:b, s:o, s:{s:s, s:s}, s:o, s:o, s:o, s:o}", "ok", 1, "at_ms",
@@ -401,6 +514,9 @@ void request_history_here(struct ask *ask)
     json_object_set_new(json, "up_seconds",
                         json_number((cell_now(ask->cell) - ask->cell->started_ns) / 1000000000u));
     json_object_set_new(json, "events", events_json(&overview->events, wall_ms(ask->cell)));
+    json_object_set_new(
+        json, "events_since_ms",
+        json_number(events_since_ms(&overview->events, started_ms(ask->cell), wall_ms(ask->cell))));
     ask_finish(ask, json);
 }
 
@@ -414,30 +530,52 @@ static void remember_hours(struct overview *overview, const struct gathered *all
     }
 }
 
-/* The events are told by the node that has seen most of the hour. */
+/* A node that was never partitioned has seen most, and of those the one that has run longest. */
+static bool has_seen_more(const json_t *one, const json_t *other)
+{
+    const bool was_cut = events_show_partition(json_object_get(one, "events"));
+    if (was_cut != events_show_partition(json_object_get(other, "events")))
+        return !was_cut;
+    return json_get_integer(one, "up_seconds") > json_get_integer(other, "up_seconds");
+}
+
+/* "events"; "events_by", the node that has recorded them; "events_since_ms". Without an answer,
+ * which a node that is partitioned on request does not get even from itself, there are none. */
+static void add_events(struct cell *cell, json_t *json, const struct gathered *all, uint32_t count)
+{
+    const struct gathered *best = NULL;
+    char name[RECORD_NAME_MAX];
+    for (const struct gathered *one = all; one < all + count; one++)
+        if (json_is_array(json_object_get(one->answer, "events")) &&
+            (!best || has_seen_more(one->answer, best->answer)))
+            best = one;
+    json_t *events = best ? json_copy(json_object_get(best->answer, "events")) : json_array();
+    json_object_set_new(json, "events", events);
+    if (!best)
+        return;
+    for (const struct gathered *one = all; one < all + count; one++)
+        if (one != best)
+            events_add_partitions(events, json_object_get(one->answer, "events"));
+    name_of(cell, best->node, name);
+    json_object_set_new(json, "events_by", json_string(name));
+    json_object_set(json, "events_since_ms", json_object_get(best->answer, "events_since_ms"));
+}
+
 static json_t *compose_hour(struct cell *cell, const struct gathered *all, uint32_t count)
 {
     struct hour *together = zalloc(sizeof *together);
     uint64_t now = wall_ms(cell);
-    json_int_t longest = -1;
-    json_t *events = NULL, *hour;
+    json_t *hour;
     const char *node;
     remember_hours(cell->overview, all, count);
     json_object_foreach(cell->overview->hours, node, hour)
     {
         hour_add(together, now / 1000, hour);
     }
-    for (uint32_t i = 0; i < count; i++) {
-        json_int_t up = json_get_integer(all[i].answer, "up_seconds");
-        if (json_is_array(json_object_get(all[i].answer, "events")) && up > longest) {
-            longest = up;
-            events = json_object_get(all[i].answer, "events");
-        }
-    }
     json_t *json = hour_json(together);
     json_object_set_new(json, "ok", json_true());
     json_object_set_new(json, "at_ms", json_number(now));
-    json_object_set_new(json, "events", events ? json_incref(events) : json_array());
+    add_events(cell, json, all, count);
     free(together);
     return json;
 }
