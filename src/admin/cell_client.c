@@ -4,6 +4,7 @@
  */
 #include "admin/cell_client.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -255,10 +256,9 @@ static json_t *blame_stopped_node(const struct cell_home *home, json_t *answer)
         return answer;
     json_decref(answer);
     return refusal_new(ERR_PERM,
-                       "the node of this home is not running, and the home has the administrator "
-                       "role only while it runs. Run the command on a running node, or start this "
-                       "one with: pactfs up %s",
-                       shell_word(home->path));
+                       "%s is not running, and its home has the administrator role only while it "
+                       "runs. Ask on a running node, or start this one with: pactfs up %s",
+                       home->file.self, shell_word(home->path));
 }
 
 static json_t *ask_nearest(const struct cell_home *home, json_t *request,
@@ -312,6 +312,41 @@ json_t *cell_ask_others(const struct cell_home *home, json_t *request, int timeo
 {
     struct cell_work work = {.timeout_ms = timeout_ms};
     return ask_others(home, request, &work);
+}
+
+static json_t *ask_own_node(const struct cell_home *home, struct node_question question,
+                            bool *stopped)
+{
+    struct client client;
+    *stopped = !client_open(&client, home->path);
+    if (*stopped)
+        return NULL;
+    json_t *answer = client_ask_work(&client, json_deep_copy(question.request),
+                                     &(struct cell_work){.timeout_ms = question.timeout_ms});
+    client_close(&client);
+    return answer;
+}
+
+json_t *cell_ask_node(const struct cell_home *home, struct node_question question, bool *stopped)
+{
+    if (question.node->number == home->file.node)
+        return ask_own_node(home, question, stopped);
+    char dir[HOME_PATH_MAX + 8], *text = allocated(json_dumps(question.request, JSON_COMPACT));
+    char *said = NULL;
+    struct store_error error = {""};
+    snprintf(dir, sizeof dir, "%s/tls", home->path);
+    const struct transport_call call = {.dir = dir,
+                                        .name = certificate(home) ? certificate(home) : "client",
+                                        .addresses =
+                                            (const char *const[]){question.node->address, NULL},
+                                        .text = text,
+                                        .timeout_ms = (uint32_t)question.timeout_ms};
+    const enum err err = transport_call(&call, &said, &error);
+    json_t *answer = err == OK ? json_loads(said, 0, NULL) : NULL;
+    *stopped = err == ERR_UNREACHABLE && strstr(error.text, strerror(ECONNREFUSED));
+    free(said);
+    free(text);
+    return answer;
 }
 
 json_t *cell_ask(const struct cell_home *home, json_t *request, int timeout_ms)

@@ -50,7 +50,16 @@ json_t *cell_ask(const struct cell_home *home, json_t *request, int timeout_ms);
 /* The same, of any other node than the one of this home. */
 json_t *cell_ask_others(const struct cell_home *home, json_t *request, int timeout_ms);
 
-/* The same for long work: lines that come before the last are given to `line` (over the control
+struct node_question {
+    const struct cell_place *node;
+    const json_t *request;
+    int timeout_ms;
+};
+/* Asks that node and no other. NULL: it has not answered; *stopped then says whether its machine
+ * refuses the connection, which shows that the node is not running. */
+json_t *cell_ask_node(const struct cell_home *home, struct node_question question, bool *stopped);
+
+/* As cell_ask, for long work: lines that come before the last are given to `line` (over the control
  * socket only). */
 struct cell_work {
     void (*line)(void *ctx, const json_t *line);
