@@ -53,6 +53,8 @@ int command_run(const struct arguments *arguments);
 int command_job_init(const struct arguments *arguments);
 int command_agent(const struct arguments *arguments);
 int command_demo(const struct arguments *arguments);
+/* `up cell:NAME` for the demo in `dir`: starts or resumes each node that needs it. */
+int demo_up(const struct arguments *arguments, const char *dir);
 int command_help(const struct arguments *arguments);
 int command_complete(const struct arguments *arguments);
 

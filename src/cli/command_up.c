@@ -263,6 +263,55 @@ bool node_runs(const char *home)
     return true;
 }
 
+/* The home was given as cell:NAME, which means this machine's part of the cell. */
+static bool names_cell(const struct up *up)
+{
+    const char *word = up->arguments->words[0];
+    return word && strncmp(word, HOME_OF_CELL, strlen(HOME_OF_CELL)) == 0 &&
+           access(word, F_OK) != 0;
+}
+
+static bool share_host(const char *a, const char *b)
+{
+    const char *port = strrchr(a, ':');
+    return port && strncmp(a, b, (size_t)(port - a) + 1) == 0;
+}
+
+/* Another node at the address of this home's node that is not running; or NULL. */
+static const struct cell_place *stopped_neighbour(const struct cell_home *home)
+{
+    json_auto_t *request = cell_request("nodes", NULL, NULL);
+    const struct cell_place *nodes = home->file.nodes, *end = nodes + home->file.node_count;
+    const char *own = home->file.listen;
+    for (const struct cell_place *node = nodes; node < end; node++)
+        own = node->number == home->file.node ? node->address : own;
+    for (const struct cell_place *node = nodes; node < end; node++) {
+        bool stopped = false;
+        if (node->number != home->file.node && share_host(own, node->address))
+            json_decref(
+                cell_ask_node(home, (struct node_question){node, request, DYING_MS}, &stopped));
+        if (stopped)
+            return node;
+    }
+    return NULL;
+}
+
+/* cell:NAME leads to one home, even if the machine has several nodes of that cell. */
+static int report_running(const struct up *up)
+{
+    struct cell_home *home = names_cell(up) ? cell_home_at(up->home) : NULL;
+    const struct cell_place *stopped = home ? stopped_neighbour(home) : NULL;
+    int code = EXIT_DONE;
+    if (stopped)
+        code = complain("%s is already running, but %s on the same machine is not. Only one of "
+                        "their homes is known as %s, so name the other: pactfs up HOME",
+                        home->file.self, stopped->name, up->arguments->words[0]);
+    else
+        printf("the node is already running\n");
+    free(home);
+    return code;
+}
+
 /* The node of a cell home; what it has is mounted by `pactfs mount`. */
 static int up_cell(const struct up *up)
 {
@@ -275,14 +324,16 @@ static int up_cell(const struct up *up)
         return complain("the home %s belongs to a cell: start its node without --mount and mount "
                         "flags, and mount a volume with pactfs mount VOLUME DIR",
                         up->home);
+    const bool rescues = option_given(up->arguments, "--rescue-registry");
+    char demo[HOME_PATH_MAX];
+    if (names_cell(up) && !listen && !rebuilds && !rescues && demo_of_home(up->home, demo))
+        return demo_up(up->arguments, demo);
     if (node_runs(up->home)) {
-        if (listen || rebuilds || option_given(up->arguments, "--rescue-registry"))
+        if (listen || rebuilds || rescues)
             return complain("the node is running; stop it first: pactfs down %s",
                             shell_word(up->home));
-        printf("the node is already running\n");
-        return EXIT_DONE;
+        return report_running(up);
     }
-    bool rescues = option_given(up->arguments, "--rescue-registry");
     if (!may_rebuild_index(up->arguments) ||
         (rescues &&
          !confirmed(up->arguments,

@@ -59,6 +59,14 @@ class Dashboard(site.Case):
         page.wait('document.getElementById("headline").textContent === "Healthy"')
         self.assertEqual(page.complaints, [])
 
+    def test_two_nodes_on_one_machine(self):
+        """The dashboard's command finds only the newer home, so it must not report success for the other node."""
+        n1, n2 = self.cell(2)
+        command = f'pactfs up cell:{n2.json("status")["cell"]["name"]}'
+        self.assertIn('already running', n1.shell(command).stdout)
+        n1.kill()
+        self.assertIn('n2 is already running, but n1 on the same machine is not', n1.shell(command, code=1).stderr)
+
 
 if __name__ == '__main__':
     harness.main()

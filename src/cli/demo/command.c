@@ -215,22 +215,28 @@ static void print_next(const struct arguments *arguments, const struct demo *dem
 
 /* --- the words --- */
 
+/* Resumes the node if it is frozen, and starts it if it is gone. */
+static int revive(struct demo *demo, unsigned node, bool quiet)
+{
+    const struct demo_process *process = &demo->nodes[node].process;
+    const enum demo_life life = demo_life(process);
+    if (life == DEMO_RUNS)
+        return EXIT_DONE;
+    const bool resumes = life == DEMO_STOPPED && demo_signal(process, SIGCONT);
+    const int code = resumes ? demo_wake(demo, node) : demo_start_node(demo, node);
+    if (code == EXIT_DONE && !quiet)
+        printf("node %u %s\n", node + 1, resumes ? "resumes" : "runs again");
+    return code;
+}
+
 static int heal(struct demo *demo)
 {
     const struct demo_cable good = {.deaf = false};
     int code = EXIT_DONE;
     for (unsigned i = 0; i < demo->node_count && code == EXIT_DONE; i++) {
         struct demo_node *node = &demo->nodes[i];
-        enum demo_life life = demo_life(&node->process);
-        if (life == DEMO_STOPPED && demo_signal(&node->process, SIGCONT)) {
-            printf("node %u resumes\n", i + 1);
-            code = demo_wake(demo, i);
-        }
-        if (life == DEMO_GONE) {
-            code = demo_start_node(demo, i);
-            if (code == EXIT_DONE)
-                printf("node %u runs again\n", i + 1);
-        } else if (node->cable.deaf || node->cable.mute || node->cable.late_ms) {
+        code = revive(demo, i, false);
+        if (code == EXIT_DONE && (node->cable.deaf || node->cable.mute || node->cable.late_ms)) {
             code = demo_rewire(demo, i, &good);
             if (code == EXIT_DONE)
                 printf("node %u is connected again\n", i + 1);
@@ -553,6 +559,15 @@ static unsigned which_node(const char *number, const struct demo *demo, const ch
 
 static struct demo the_demo; /* too large for the stack */
 
+/* False: its directory has no demo. */
+static bool load_demo(void)
+{
+    const bool there = demo_load(&the_demo);
+    for (unsigned i = 0; there && i < the_demo.node_count; i++)
+        demo_find(&the_demo.nodes[i]);
+    return there;
+}
+
 /* Sets *there if its directory has a demo. */
 static int open_demo(const struct arguments *arguments, bool locks, bool *there)
 {
@@ -561,9 +576,7 @@ static int open_demo(const struct arguments *arguments, bool locks, bool *there)
         return code;
     if (locks && !demo_lock(&the_demo))
         return EXIT_FAILED;
-    *there = demo_load(&the_demo);
-    for (unsigned i = 0; *there && i < the_demo.node_count; i++)
-        demo_find(&the_demo.nodes[i]);
+    *there = load_demo();
     return EXIT_DONE;
 }
 
@@ -591,6 +604,26 @@ int command_demo(const struct arguments *arguments)
     bool there = false;
     const int code = open_demo(arguments, true, &there);
     return code == EXIT_DONE ? up(arguments, &the_demo, there) : code;
+}
+
+int demo_up(const struct arguments *arguments, const char *dir)
+{
+    const bool quiet = option_given(arguments, "--json");
+    bool all_ran = true;
+    int code = EXIT_DONE;
+    snprintf(the_demo.dir, sizeof the_demo.dir, "%s", dir);
+    hint_demo(dir);
+    if (!demo_lock(&the_demo))
+        return EXIT_FAILED;
+    if (!load_demo() || !the_demo.whole)
+        return complain("the demo in %s is incomplete; start it again with: pactfs demo", dir);
+    for (unsigned i = 0; i < the_demo.node_count && code == EXIT_DONE; i++) {
+        all_ran &= demo_life(&the_demo.nodes[i].process) == DEMO_RUNS;
+        code = revive(&the_demo, i, quiet);
+    }
+    if (all_ran && !quiet)
+        printf("all nodes of the demo are already running\n");
+    return code;
 }
 
 int command_demo_status(const struct arguments *arguments)
