@@ -21,7 +21,7 @@
 
 #define START_MS 10000
 #define LOOK_MS  20
-#define END_MS   5000u
+#define END_MS   10000u /* it may first wait for open pages (DOORS_WATCH_S) */
 
 /* Options that only matter when it starts, with the value as another process understands it. */
 struct start {

@@ -15,16 +15,16 @@
 #include "admin/volume_state.h"
 #include "core/base/assert.h"
 #include "dashboard/inventory.h"
+#include "dashboard/sources.h"
 #include "dashboard/state.h"
 #include "io/json.h"
 #include "io/os/clock.h"
 #include "node/cell/machines/renewal.h"
 #include "node/metrics/machine.h"
 
-#define NEAR_MS    1500 /* the node of this machine answers within this time, or is passed over */
+#define NODE_MS    3500 /* a node answers within this time, or is passed over */
+#define FIGURES_MS 1500 /* likewise, so that another can answer before Prometheus gives up */
 #define RENEWAL_S  3600u
-#define FAR_MS     6000
-#define PASSED_MS  5000u /* for so long */
 #define PARTS_MOST 4096u /* of one node's metrics: a node that never ends them is not followed */
 #define NAME_BYTES (HTTP_ADDRESS_MAX + 40)
 
@@ -47,9 +47,9 @@ struct asker {
     pthread_mutex_t lock;
     pthread_cond_t wake;
     struct waiters waiters;
+    struct sources *sources;
     struct asker *slow; /* AS4; NULL in that one */
     /* of the thread alone */
-    uint64_t passed_ms; /* the node of this machine did not answer then; 0: it does */
     char *state;
     uint64_t state_ms;
 };
@@ -61,69 +61,42 @@ static uint64_t now_ms(void)
 
 /* --- the cell --- */
 
-static json_t *refuse_homeless(void)
+static json_t *list_part(const struct asker *asker, const char *after)
 {
-    return json_refusal(ERR_IO, "this machine's cell configuration cannot be read.");
-}
-
-/* NULL: there is no node here, or it is silent. */
-static json_t *ask_near(struct asker *asker, const struct cell_home *home, const json_t *request)
-{
-    struct client client;
-    struct cell_work work = {.timeout_ms = NEAR_MS};
-    if (!home->file.node || (asker->passed_ms && now_ms() - asker->passed_ms < PASSED_MS) ||
-        !client_open(&client, home->path))
-        return NULL;
-    json_t *answer = client_ask_work(&client, json_deep_copy(request), &work);
-    client_close(&client);
-    asker->passed_ms = answer ? 0 : now_ms();
-    return answer;
-}
-
-/* AS2 */
-static json_t *ask(struct asker *asker, json_t *request)
-{
-    struct cell_home *home = cell_home_at(asker->home);
-    if (!home) {
-        json_decref(request);
-        return refuse_homeless();
-    }
-    json_t *answer = ask_near(asker, home, request);
-    if (answer) {
-        json_decref(request);
-    } else {
-        answer = cell_ask_others(home, request, FAR_MS);
-    }
-    free(home);
-    return answer;
+    return sources_ask(asker->sources, with_health(cell_request("volume-list", "after", after)),
+                       CELL_ASK_MS);
 }
 
 static json_t *take_inventory(const struct asker *asker)
 {
-    struct cell_home *home = cell_home_at(asker->home);
-    json_t *list = home ? cell_volumes_where(home, NULL, CELL_ASK_MS) : refuse_homeless();
-    free(home);
-    return inventory_of(list);
+    json_t *all = list_part(asker, ""), *part = json_incref(all);
+    while (answer_ok(part) && json_get_string(part, "next")) {
+        json_t *next = list_part(asker, json_get_string(part, "next"));
+        json_array_extend(json_object_get(all, "volumes"), json_object_get(next, "volumes"));
+        json_decref(part);
+        part = next;
+    }
+    json_t *inventory = inventory_of(json_incref(answer_ok(part) ? all : part));
+    json_decref(part);
+    json_decref(all);
+    return inventory;
 }
 
 static json_t *take_usage(const struct asker *asker, const char *uuid)
 {
-    struct cell_home *home = cell_home_at(asker->home);
-    if (!home)
-        return refuse_homeless();
     json_t *request = cell_request("volume-usage", "volume", uuid);
     json_object_set_new(request, "locks", json_true());
-    json_t *answer = cell_ask(home, request, CELL_ASK_MS);
-    free(home);
-    return answer;
+    return sources_ask_as_owner(asker->sources, request, CELL_ASK_MS);
 }
 
 static json_t *explain_volume(struct asker *asker, const char *uuid)
 {
-    json_t *volume = ask(asker, with_health(cell_request("volume-show", "volume", uuid)));
+    json_t *volume = sources_ask(asker->sources,
+                                 with_health(cell_request("volume-show", "volume", uuid)), NODE_MS);
     if (!answer_ok(volume))
         return volume;
     json_t *explained = volume_explained(volume);
+    json_object_set(explained, "source", json_object_get(volume, "source"));
     json_decref(volume);
     return explained ? explained
                      : json_refusal(ERR_NEWER_FORMAT,
@@ -141,8 +114,10 @@ static bool node_metrics(struct asker *asker, const char *node, struct text *out
     json_t *after = json_string("");
     bool good = true;
     for (uint32_t parts = 0; good && after; parts++) {
-        json_t *part = ask(asker, json_pack("{s:s, s:s, s:o}", "request", "figures", "node", node,
-                                            "after", after));
+        json_t *part = sources_ask_nearest(
+            asker->sources,
+            json_pack("{s:s, s:s, s:o}", "request", "figures", "node", node, "after", after),
+            FIGURES_MS);
         const char *text = answer_text(part, "text");
         good = answer_ok(part) && parts < PARTS_MOST && figures_read(&figures, text, strlen(text));
         if (!good)
@@ -207,7 +182,7 @@ static char *print(json_t *json)
 static char *find_state(struct asker *asker)
 {
     if (!asker->state || now_ms() - asker->state_ms >= ASKER_FRESH_MS) {
-        char *text = print(state_of(ask(asker, cell_request("overview", NULL, NULL))));
+        char *text = print(state_of(sources_overview(asker->sources)));
         free(asker->state);
         asker->state = text;
         asker->state_ms = now_ms();
@@ -223,7 +198,8 @@ static struct answer find_answer(struct asker *asker, const struct waiter *waite
     else if (waiter->about == ABOUT_INVENTORY)
         answer.text = print(take_inventory(asker));
     else if (waiter->about == ABOUT_HISTORY)
-        answer.text = print(ask(asker, cell_request("history", NULL, NULL)));
+        answer.text =
+            print(sources_ask(asker->sources, cell_request("history", NULL, NULL), NODE_MS));
     else if (waiter->about == ABOUT_VOLUME)
         answer.text = print(explain_volume(asker, waiter->name));
     else if (waiter->about == ABOUT_USAGE)
@@ -303,11 +279,12 @@ static void *renew(void *ctx)
     return NULL;
 }
 
-static struct asker *start(const char *home)
+static struct asker *start(const char *home, struct sources *sources)
 {
     pthread_t thread;
     struct asker *asker = zalloc(sizeof *asker);
     snprintf(asker->home, sizeof asker->home, "%s", home);
+    asker->sources = sources;
     pthread_mutex_init(&asker->lock, NULL);
     pthread_cond_init(&asker->wake, NULL);
     STAILQ_INIT(&asker->waiters);
@@ -319,8 +296,8 @@ static struct asker *start(const char *home)
 struct asker *asker_new(const char *home)
 {
     pthread_t thread;
-    struct asker *asker = start(home);
-    asker->slow = start(home);
+    struct asker *asker = start(home, sources_new(home));
+    asker->slow = start(home, asker->sources);
     INVARIANT(pthread_create(&thread, NULL, renew, asker) == 0);
     pthread_detach(thread);
     return asker;

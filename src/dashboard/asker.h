@@ -6,7 +6,7 @@
  * Law
  *   AS1  However many look, the cell is asked one thing at a time, and the same thing for all who
  *        wait for it; how it is doing at most once in ASKER_FRESH_MS.
- *   AS2  When the node of this machine is silent, another one is asked.
+ *   AS2  An answer comes from the best informed node, and names it (sources.h).
  *   AS3  Whoever was taken gets an answer.
  *   AS4  The inventory and a volume's usage, which can take long, have a thread of their own.
  */

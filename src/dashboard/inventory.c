@@ -6,6 +6,7 @@
 
 #include "admin/volume_state.h"
 #include "csi/labels.h"
+#include "dashboard/state.h"
 #include "io/json.h"
 
 /* NAMESPACE/NAME; NULL: it has none. */
@@ -24,7 +25,7 @@ static void add_contract(json_t *row, const json_t *volume)
     json_object_set_new(row, "preset", json_string(contract_name(&contract)));
     if (contract.size_bytes)
         json_object_set_new(row, "limit", json_number(contract.size_bytes));
-    if (contract.server != SERVER_STATEFUL) /* it does not know its clients */
+    if (!knows_clients(&contract))
         json_object_del(row, "clients");
 }
 
@@ -52,6 +53,8 @@ json_t *inventory_of(json_t *list)
     json_t *rows = json_array();
     for (size_t i = 0; i < json_array_size(volumes); i++)
         json_array_append_new(rows, row_of(json_array_get(volumes, i)));
+    json_t *inventory = json_pack("{s:b, s:o, s:O*}", "ok", 1, "volumes", rows, "source",
+                                  json_object_get(list, "source"));
     json_decref(list);
-    return json_pack("{s:b, s:o}", "ok", 1, "volumes", rows);
+    return inventory;
 }

@@ -4,6 +4,7 @@
  *
  *     /enter/LINK                    a session, for a link that nobody has used
  *     /  /dashboard.css  .js         the page
+ *     /session                       whether the session is open, or why it has ended
  *     /state  /history  /volume/UUID what it shows, as JSON
  *     /usage/UUID                    a volume's clients and locks, likewise
  *     /metrics  /metrics/NODE        figures for Prometheus, which finds the nodes by /targets
@@ -12,7 +13,7 @@
  *   WB1  Whoever has neither a session nor the token gets the empty page, and nothing of the cell.
  *   WB2  Nobody changes anything through it.
  *   WB3  It ends when nobody can come any more: the last link and the last session are over, and
- *        there is no token; or when its home has gone.
+ *        there is no token; or when its home has gone. After a revocation it first tells open pages.
  *   WB4  A session is never a cookie, which browsers send to every port of a host. The page keeps
  *        it in the storage of its origin, and sends it as a bearer token.
  */
@@ -30,6 +31,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "admin/hint.h"
 #include "core/base/assert.h"
 #include "core/registry/records.h"
 #include "dashboard/asker.h"
@@ -39,6 +41,7 @@
 #include "io/control/control.h"
 #include "io/control/schema.h"
 #include "io/json.h"
+#include "io/json_name.h"
 #include "io/os/clock.h"
 #include "io/whole_file.h"
 #include "node/service.h"
@@ -57,8 +60,9 @@ struct web {
     struct httpd_server *http;
     struct asker *asker;
     char *token;
+    json_t *commands; /* that the page offers by itself */
     int lock_fd;
-    bool ending;
+    bool revoked, ending; /* `revoked`: so it ends soon */
     pthread_mutex_t lock;
     struct doors doors;
 };
@@ -135,6 +139,27 @@ static bool may_look(struct web *web, struct httpd_request *request)
     return known;
 }
 
+static void tell_session(struct web *web, struct httpd_request *request)
+{
+    static const char *const words[] = {[SESSION_OPEN] = "open",
+                                        [SESSION_EXPIRED] = "expired",
+                                        [SESSION_REVOKED] = "revoked",
+                                        [SESSION_FOREIGN] = "foreign"};
+    const char *session = doors_bearer(httpd_header(request, "Authorization"));
+    pthread_mutex_lock(&web->lock);
+    const enum session_state state = web->token && secret_is(web->token, session)
+                                         ? SESSION_OPEN
+                                         : doors_watch(&web->doors, now_s(), session);
+    pthread_mutex_unlock(&web->lock);
+    json_auto_t *json = json_pack("{s:s, s:O*}", "state", words[state], "commands",
+                                  state == SESSION_OPEN ? web->commands : NULL); /* WB1 */
+    char *text = allocated(json_dumps(json, JSON_COMPACT));
+    httpd_answer(request,
+                 &(struct httpd_answer){
+                     .status = 200, .type = "application/json", .body = text, .len = strlen(text)});
+    free(text);
+}
+
 static bool answer_page(struct httpd_request *request, const char *path)
 {
     for (const struct page_file *file = page_files; file->path; file++)
@@ -173,6 +198,8 @@ static void on_request(void *ctx, struct httpd_request *request)
         return;
     if (strncmp(path, door, sizeof door - 1) == 0)
         enter(web, request, path + sizeof door - 1);
+    else if (strcmp(path, "/session") == 0)
+        tell_session(web, request);
     else if (!may_look(web, request)) /* WB1 */
         refuse(request);
     else if (strcmp(path, "/state") == 0)
@@ -233,8 +260,11 @@ static bool is_homeless(const struct web *web)
 static bool is_over(struct web *web)
 {
     pthread_mutex_lock(&web->lock);
-    bool awaited = doors_awaited(&web->doors, now_s());
+    const bool awaited = doors_awaited(&web->doors, now_s());
+    const bool owes_news = doors_owe_news(&web->doors, now_s());
     pthread_mutex_unlock(&web->lock);
+    if (web->revoked)
+        return !owes_news;
     return is_homeless(web) || (!awaited && !web->token && !web->options.lasting);
 }
 
@@ -262,6 +292,20 @@ static json_t *new_link(struct web *web)
                      httpd_fingerprint(web->http));
 }
 
+static void revoke_all(struct web *web, struct control_peer *peer)
+{
+    pthread_mutex_lock(&web->lock);
+    doors_close(&web->doors, now_s());
+    pthread_mutex_unlock(&web->lock);
+    control_finish_json(peer, json_pack("{s:b, s:b}", "ok", 1, "ends", !web->options.lasting));
+    if (web->options.lasting)
+        return;
+    web->revoked = true;
+    control_stop_listening(web->control); /* a new link would end with the process */
+    if (is_over(web))
+        end(web);
+}
+
 static void on_control(void *ctx, struct control_peer *peer, char *line, size_t len)
 {
     static const struct request_spec specs[] = {{"link", REQUEST_REPEATABLE, NO_PARAMETERS},
@@ -274,12 +318,7 @@ static void on_control(void *ctx, struct control_peer *peer, char *line, size_t 
     } else if (strcmp(json_get_string(question, "request"), "link") == 0) {
         control_finish_json(peer, new_link(web));
     } else {
-        pthread_mutex_lock(&web->lock);
-        doors_close(&web->doors);
-        pthread_mutex_unlock(&web->lock);
-        control_finish_json(peer, json_pack("{s:b, s:b}", "ok", 1, "ends", !web->options.lasting));
-        if (!web->options.lasting)
-            end(web);
+        revoke_all(web, peer);
     }
     json_decref(question);
 }
@@ -344,6 +383,31 @@ static enum err listen_for_commands(struct web *web, struct store_error *error)
                                web->options.home, err_text(err));
 }
 
+/* `options`, unless it is NULL, are repeated. */
+static json_t *command_of(const char *words, const struct web_options *options)
+{
+    struct text line = {0};
+    hint_complete(words, &line);
+    if (options && options->listen)
+        text_add(&line, " --listen %s", shell_word(options->listen));
+    if (options && options->certificate)
+        text_add(&line, " --certificate %s", shell_word(options->certificate));
+    if (options && options->token)
+        text_add(&line, " --token %s", shell_word(options->token));
+    json_t *command = json_name(text_string(&line));
+    text_free(&line);
+    return command;
+}
+
+/* A service manager starts a lasting process itself. */
+static json_t *commands_of(const struct web_options *options)
+{
+    return json_pack("{s:o, s:o, s:o, s:o}", "link", command_of("pactfs web", NULL), "start",
+                     command_of("pactfs web", options->lasting ? NULL : options), "doctor",
+                     command_of("pactfs doctor", NULL), "create",
+                     command_of("pactfs volume create NAME", NULL));
+}
+
 static enum err start(struct web *web, struct store_error *error)
 {
     INVARIANT(uv_loop_init(&web->loop) == 0);
@@ -367,6 +431,7 @@ int web_serve(const struct web_options *options)
     struct store_error error = {""};
     char link[SECRET_TEXT];
     web->options = *options;
+    web->commands = commands_of(options);
     pthread_mutex_init(&web->lock, NULL);
     enum err err = start(web, &error);
     if (err != OK) {

@@ -6,7 +6,9 @@
 
 #include "admin/own_cells.h"
 #include "admin/volume_state.h"
+#include "core/contract/traits.h"
 #include "dashboard/matters.h"
+#include "dashboard/minority.h"
 #include "io/json.h"
 #include "node/explained.h"
 
@@ -16,6 +18,8 @@ static enum level volume_level(const struct volume_health *health)
 {
     if (health->state == HEALTH_UNAVAILABLE || health_shows(health, SYMPTOM_CALLS_WAIT))
         return LEVEL_WAITS;
+    if (health->state == HEALTH_UNKNOWN)
+        return LEVEL_UNKNOWN;
     return health->state == HEALTH_HEALTHY ? LEVEL_WELL : LEVEL_LESS;
 }
 
@@ -34,6 +38,44 @@ static json_t *promise(const struct contract *contract)
     return sentences;
 }
 
+bool knows_clients(const struct contract *contract)
+{
+    return contract->server == SERVER_STATEFUL && !contract_traits(contract)->byzantine;
+}
+
+/* A replica that does not serve has old numbers, and no clients. */
+static void show_use(json_t *volume, const struct volume_report *report,
+                     const struct contract *contract)
+{
+    if (!report->serves.yes)
+        return;
+    if (report->live_bytes.known)
+        json_object_set_new(volume, "used_bytes",
+                            json_number(report->live_bytes.n + report->chunks.bytes.n));
+    if (report->sessions.known && knows_clients(contract))
+        json_object_set_new(volume, "mounts", json_number(report->sessions.n));
+}
+
+/* The other side may have another primary, and newer data. */
+static void doubt_volume(json_t *volume, const struct volume_report *report,
+                         const struct minority *minority)
+{
+    static const char *const beliefs[] = {"tolerance", "used_bytes", "mounts", "last_backup"};
+    bool is_split = false;
+    EACH_ROW (replica, report->replicas)
+        is_split |= minority_lacks(minority, replica->node);
+    if (!is_split)
+        return;
+    json_t *replicas = json_object_get(volume, "replicas");
+    for (size_t i = 0; i < json_array_size(replicas); i++)
+        json_object_set_new(json_array_get(replicas, i), "part", json_string("unknown"));
+    for (size_t i = 0; i < sizeof beliefs / sizeof *beliefs; i++)
+        json_object_del(volume, beliefs[i]);
+    json_object_set_new(volume, "level", json_integer(LEVEL_UNKNOWN));
+    json_object_set_new(volume, "health", json_string("unknown"));
+    json_object_set_new(volume, "state", json_string("Unknown: it has replicas on the other side"));
+}
+
 static void show_volume(json_t *volume, const struct volume_report *report, bool few)
 {
     const struct volume_health health = report_health(report);
@@ -44,6 +86,7 @@ static void show_volume(json_t *volume, const struct volume_report *report, bool
     if (!report_contract(report, &contract))
         return;
     json_object_set_new(volume, "preset", json_string(contract_name(&contract)));
+    show_use(volume, report, &contract);
     if (contract.size_bytes)
         json_object_set_new(volume, "size_bytes", json_number(contract.size_bytes));
     if (few)
@@ -69,7 +112,8 @@ static struct cell_facts *facts_of(const json_t *json, struct arena *arena)
     facts->scope.is = SCOPE_OVERVIEW;
     facts->scope.text = NULL;
     facts->now_s = count_of(overview->at_ms.n / 1000);
-    facts->any_home = report_text(arena, HOME_OF_CELL "%s", overview->cell.name);
+    if (!facts->any_home)
+        facts->any_home = report_text(arena, HOME_OF_CELL "%s", overview->cell.name);
     EACH_ROW (volume, overview->elsewhere)
         *ADD_ROW(arena, facts->volumes) = *volume;
     EACH_ROW (node, facts->nodes) {
@@ -77,17 +121,27 @@ static struct cell_facts *facts_of(const json_t *json, struct arena *arena)
             json_array_get(json_object_get(json, "nodes"), (size_t)(node - facts->nodes.at));
         if (node->answers || node->number == overview->node)
             REPORT_READ(status_report, row, arena, &node->status);
+        char dir[HOME_PATH_MAX];
+        if (node->status.isolated.yes && demo_of_home(or_empty(node->status.home), dir))
+            node->demo_dir = report_text(arena, "%s", dir);
         if (node->number != overview->node)
             continue;
         node->status.registry = overview->registry;
-        node->status.isolated = overview->isolated;
-        char dir[HOME_PATH_MAX];
-        if (overview->isolated_home && demo_of_home(overview->isolated_home, dir))
-            node->demo_dir = report_text(arena, "%s", dir);
         if (!node->current.known) /* before release 0.6 */
             node->current = overview->registry.reachable;
     }
     return facts;
+}
+
+/* It has no unreached nodes unless it is possible. */
+static struct minority minority_of(const json_t *overview, const struct cell_facts *facts,
+                                   struct arena *arena)
+{
+    struct minority minority = {.informant = node_numbered(facts, answer_number(overview, "node"))};
+    for (size_t i = 0; i < facts->nodes.count; i++)
+        if (json_get_true(json_array_get(json_object_get(overview, "nodes"), i), "unreached"))
+            *ADD_ROW(arena, minority.unreached) = &facts->nodes.at[i];
+    return minority_is_possible(&minority, facts) ? minority : (struct minority){};
 }
 
 static const char *headline(enum level level, const struct step *next)
@@ -96,14 +150,16 @@ static const char *headline(enum level level, const struct step *next)
         return "Unavailable: programs are blocked";
     if (level == LEVEL_WELL)
         return "Healthy";
-    return next->only_waits ? "Available; the cell is repairing itself"
-                            : "Available, but the cell needs attention";
+    if (level == LEVEL_UNKNOWN)
+        return "Unknown: most of the cell is out of reach";
+    return next && next->only_waits ? "Available; the cell is repairing itself"
+                                    : "Available, but the cell needs attention";
 }
 
-static void show_verdict(json_t *state, const struct diagnosis *diagnosis)
+/* The cell has at least the given level. */
+static void show_verdict(json_t *state, const struct diagnosis *diagnosis, enum level level)
 {
     const struct volume_report *weakest = diagnosis->weakest;
-    enum level level = LEVEL_WELL;
     char words[32];
     EACH_ROW (finding, diagnosis->findings)
         level = matter_level(*finding) > level ? matter_level(*finding) : level;
@@ -125,16 +181,24 @@ json_t *state_of(json_t *overview)
     json_t *state = json_deep_copy(overview); /* the facts point into the original */
     json_t *nodes = json_object_get(state, "nodes"), *volumes = json_object_get(state, "volumes");
     struct cell_facts *facts = facts_of(overview, &arena);
-    const struct diagnosis diagnosis = diagnose(facts, &arena);
-    for (size_t i = 0; i < facts->nodes.count; i++)
+    struct diagnosis diagnosis = diagnose(facts, &arena);
+    const struct minority minority = minority_of(overview, facts, &arena);
+    if (minority.informant)
+        diagnosis = minority_diagnosis(&minority, facts, &diagnosis, &arena);
+    for (size_t i = 0; i < facts->nodes.count; i++) {
+        const uint32_t node = facts->nodes.at[i].number;
         json_object_set_new(json_array_get(nodes, i), "level",
-                            json_integer(node_level(&diagnosis, facts->nodes.at[i].number)));
+                            json_integer(minority_lacks(&minority, node)
+                                             ? LEVEL_UNKNOWN
+                                             : node_level(&diagnosis, node)));
+    }
     for (size_t i = 0; i < json_array_size(volumes) && i < facts->volumes.count; i++) {
         show_volume(json_array_get(volumes, i), &facts->volumes.at[i],
                     json_array_size(volumes) <= FEW);
+        doubt_volume(json_array_get(volumes, i), &facts->volumes.at[i], &minority);
         json_object_del(json_array_get(volumes, i), "contract"); /* in words, by name: asker.h */
     }
-    show_verdict(state, &diagnosis);
+    show_verdict(state, &diagnosis, minority.informant ? LEVEL_UNKNOWN : LEVEL_WELL);
     json_decref(overview);
     return state;
 }

@@ -7,16 +7,22 @@
 
 #include <jansson.h>
 
-/* 0: as it should be; 1: works, with less to spare, or soon not; 2: programs wait. */
-enum level { LEVEL_WELL, LEVEL_LESS, LEVEL_WAITS };
+#include "core/contract/contract.h"
 
-/* Of the answer to `overview`, which is consumed: the same with
+/* 0: as it should be; 1: works, with less to spare, or soon not; 2: programs wait; 3: not known. */
+enum level { LEVEL_WELL, LEVEL_LESS, LEVEL_WAITS, LEVEL_UNKNOWN };
+
+/* Of an overview (sources.h), which is consumed: the same with
  *   - for each node its "level",
- *   - for each volume "level", a "state" in a few words, the "preset" instead of the contract, and
- *     where there are few the "promise" in three sentences,
- *   - for the whole "level", "headline", "matters" (matters.h), and unless programs wait, a
- *     sentence on the failures that it "survives".
+ *   - for each volume "level", a "state" in a few words, the "preset" instead of the contract,
+ *     where there are few the "promise" in three sentences, and if they are known its
+ *     "used_bytes" and "mounts",
+ *   - for the whole "level", "headline", "matters" (matters.h), and if the cell is known to be
+ *     available, a sentence on the failures that it "survives".
  * A refusal stays as it is. */
 json_t *state_of(json_t *overview);
+
+/* Does one replica of such a volume know all of its clients? */
+bool knows_clients(const struct contract *contract);
 
 #endif

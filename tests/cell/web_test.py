@@ -87,6 +87,7 @@ class Dashboard(cell.Case):
         self.assertNotIn('ledger', self.get('/')[1])
         self.assertEqual(self.get('/state', Authorization='Bearer ' + '0' * 40)[0], 401)
         self.assertEqual(self.get('/state', Authorization='Bearer ')[0], 401)
+        self.assertEqual(json.loads(self.get('/session')[1]), {'state': 'foreign'})
         self.assertEqual(self.get('/', 'POST')[0], 405)
         self.assertEqual(self.get(link, 'HEAD')[0], 401)
         self.assertEqual(self.get(link, **{'Sec-Purpose': 'prefetch;prerender'})[0], 401)
@@ -128,7 +129,7 @@ class Dashboard(cell.Case):
         self.assertEqual(page.run('document.activeElement.tagName'), 'SUMMARY')
         page.press('Enter', 13, '\r')
         page.wait('document.querySelector("details[open] .promise").textContent.includes("Every byte has a checksum")')
-        page.wait('[...document.querySelectorAll("details[open] .usage h3")].map(head => head.textContent).join() == "Clients,Locks"')
+        page.wait('[...document.querySelectorAll("details[open] .usage section:not([hidden]) h3")].map(head => head.textContent).join() == "Clients,Locks"')
         page.press('Enter', 13, '\r')
 
     def inventory(self, page):
@@ -141,8 +142,13 @@ class Dashboard(cell.Case):
         (name, claim, _, used, clients, snapshots, failures), = search('SHOP/ photos')
         self.assertEqual((name, claim, used.partition(' of ')[2], clients, snapshots, failures), ('photos', f'shop/{MARKUP}', '1.0 GiB', '0', '1', '1'))
         self.assertEqual(search('nothing'), [])
-        page.run('''inventoryAt = Infinity; order.value = "bytes used";
-                    takeInventory(Array.from({length: 4096}, (_, n) => ({uuid: `${n}`, name: `v${n}-` + "x".repeat(55), health: "healthy", bytes: n}))); 1''')
+        page.run('''import("/inventory.js").then(({inventory}) => {
+            inventory.poll = () => {};
+            order.value = "bytes used";
+            const volumes = Array.from({length: 4096}, (_, n) => ({uuid: `${n}`, name: `v${n}-` + "x".repeat(55), health: "healthy", bytes: n}));
+            Object.defineProperty(inventory, "last", {get: (answer => () => answer)({volumes}), set() {}});
+        })''')
+        page.wait('found.textContent.includes("4,096")')
         self.assertEqual([row[0][:6] for row in search('')[::24]], ['v4095-', 'v4071-'])
         self.assertEqual(page.run(f'next.click(); {rows}')[0][0][:6], 'v4070-')
         self.assertEqual(len(search('v123-')), 1)
@@ -151,9 +157,15 @@ class Dashboard(cell.Case):
     def only_text(self, page):
         """What comes from the cell is no HTML, whatever it holds."""
         evil = '<img src=x onerror=alert(1)><b>bold</b>'
-        page.run(f'''state = {{...state, events: [{{at_ms: Date.now(), what: "lost", node: {json.dumps(evil)}}}]}};
-                     state.volumes[0].name = {json.dumps(evil)}; showEvents(); showVolumes(); 1''')
-        self.assertEqual(page.run('document.querySelectorAll("main img, #events b, .name b").length'), 0)
+        found = page.run(f'''Promise.all(["dashboard", "volumes", "history"].map(name => import(`/${{name}}.js`))).then(([main, volumes, hour]) => {{
+            const state = structuredClone(main.state.last);
+            state.volumes[0].name = {json.dumps(evil)};
+            hour.history.last = {{...hour.history.last, events: [{{at_ms: Date.now(), what: "lost", node: state.volumes[0].name}}]}};
+            volumes.showVolumes(state);
+            hour.showHistory(state);
+            return [document.querySelectorAll("main img, #events b, .name b").length, document.body.textContent.split("<b>bold").length - 1];
+        }})''')
+        self.assertEqual(found, [0, 2])
 
     def lose(self, page):
         """The node that has the primary is killed."""
@@ -169,7 +181,7 @@ class Dashboard(cell.Case):
 
     def revoke(self, page):
         self.web('--revoke')
-        page.wait('document.getElementById("headline").textContent === "This page is not up to date"')
+        page.wait('document.getElementById("headline").textContent === "This session was revoked"')
         self.assertIn('no dashboard runs', self.web('--revoke', code=3))
 
 

@@ -86,6 +86,26 @@ class Dashboard(unittest.TestCase):
         self.assertNotRegex(text, '(?i)cannot reach|is running|pactfs (leave|volume|node)')
         self.assertNotIn('survives', state)
 
+    def test_minority(self):
+        """The registry's members decide, whatever the node still believes. What it knows of itself stays."""
+        far = {'answers': False, 'alive': True, 'unreached': True}
+        state = self.state(node(1, 'a', free=1 << 30), node(2, 'b', **far), node(3, 'c', **far), volumes=[volume(sessions=2, live_bytes=9)])
+        self.assertNotIn('pactfs up', self.check(state, 3, 'a seems to be partitioned', 'A disk of a is nearly full'))
+        row, = state['volumes']
+        self.assertEqual(([one['level'] for one in state['nodes']], row['health'], row.keys() & {'mounts', 'used_bytes', 'tolerance'}),
+                         ([1, 3, 3], 'unknown', set()))
+        self.check(self.state(node(1, 'a'), node(2, 'b', **far), node(3, 'c', answers=False)), 1, 'b, c do not answer')
+        self.check(self.state(node(1, 'a'), node(2, 'b', registry=False, **far), node(3, 'c', registry=False, **far)), 1, 'b, c do not answer')
+
+    def test_numbers_come_from_a_replica_that_knows_them(self):
+        for about, mounts, used in ({}, 2, 9), ({'serves': False}, None, None), ({'text': 'preset = edge'}, None, 9), ({'text': 'preset = bft'}, None, 9):
+            row, = self.state(volumes=[volume(sessions=2, live_bytes=9, **about)])['volumes']
+            self.assertEqual((row.get('mounts'), row.get('used_bytes')), (mounts, used), about)
+
+    def test_background_work_waits(self):
+        wait = {'controller': 'repair', 'cause': 'nodes', 'subject': 'work', 'text': 'the repair waits', 'age_s': 60, 'remedy': 'Add a node.'}
+        self.check(self.state(node(1, 'a', waits=[wait]), node(2, 'b'), node(3, 'c')), 1, 'Background work is waiting (work)')
+
     def test_waits(self):
         state = self.state(volumes=[volume(parts=('primary', 'away', 'away'), writes=False)])
         text = self.check(state, 2, 'Writes to the volume work wait')

@@ -60,10 +60,35 @@ static void test_close(void **state)
     doors_add_link(&doors, NOW, secret(1));
     doors_add_link(&doors, NOW, secret(2));
     assert_true(doors_enter(&doors, NOW, secret(1), secret(1)));
-    doors_close(&doors);
+    doors_close(&doors, NOW);
     assert_false(doors_know(&doors, NOW, secret(1)));
     assert_false(doors_enter(&doors, NOW, secret(2), secret(7)));
     assert_false(doors_awaited(&doors, NOW));
+}
+
+static void open_session(struct doors *doors, uint64_t now_s, unsigned number)
+{
+    doors_add_link(doors, now_s, secret(999));
+    assert_true(doors_enter(doors, now_s, secret(999), secret(number)));
+}
+
+static void test_why_a_session_has_ended(void **state)
+{
+    struct doors doors = {0};
+    (void)state;
+    open_session(&doors, NOW, 1);
+    assert_int_equal(doors_watch(&doors, NOW + DOORS_SESSION_S, secret(1)), SESSION_EXPIRED);
+    assert_int_equal(doors_watch(&doors, NOW, secret(2)), SESSION_FOREIGN);
+    assert_int_equal(doors_watch(&doors, NOW, secret(1)), SESSION_OPEN);
+    doors_close(&doors, NOW);
+    open_session(&doors, NOW, 2);
+    assert_true(doors_owe_news(&doors, NOW + DOORS_WATCH_S - 1));
+    assert_false(doors_owe_news(&doors, NOW + DOORS_WATCH_S));
+    assert_int_equal(doors_watch(&doors, NOW, secret(1)), SESSION_REVOKED);
+    assert_false(doors_owe_news(&doors, NOW));
+    for (unsigned i = 1; i <= DOORS_MOST; i++)
+        open_session(&doors, NOW + i, 100 + i);
+    assert_int_equal(doors_watch(&doors, NOW + DOORS_MOST, secret(2)), SESSION_EXPIRED);
 }
 
 static void test_oldest_goes(void **state)
@@ -92,7 +117,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_once),   cmocka_unit_test(test_in_time),
         cmocka_unit_test(test_close),  cmocka_unit_test(test_oldest_goes),
-        cmocka_unit_test(test_bearer),
+        cmocka_unit_test(test_bearer), cmocka_unit_test(test_why_a_session_has_ended),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
