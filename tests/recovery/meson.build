@@ -16,6 +16,7 @@ recovery_tests += 'autonomy'
 recovery_tests += 'generations'
 recovery_tests += 'guide'
 recovery_tests += ['doctor', 'dashboard']
+recovery_tests += ['dashboard_demo', 'dashboard_machines']
 recovery_tests += ['data_disks', 'buckets']
 recovery_tests += 'power_cut'
 recovery_tests += 'inode_numbers'

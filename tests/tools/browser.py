@@ -21,12 +21,13 @@ WAIT = '''new Promise((done, late) => {
 
 
 class Browser:
-    def __init__(self):
+    def __init__(self, inside=()):
+        """`inside`: the words before those of a command, to run it on another machine."""
         self.folder = tempfile.mkdtemp(prefix='pactfs-browser-')
         self.count, self.complaints, self.rest = 0, [], b''
         theirs_in, self.ours_out = os.pipe()
         self.ours_in, theirs_out = os.pipe()
-        words = [PROGRAM, '--remote-debugging-pipe', '--no-sandbox', '--disable-gpu', '--disable-dev-shm-usage', '--no-proxy-server',
+        words = [*inside, PROGRAM, '--remote-debugging-pipe', '--no-sandbox', '--disable-gpu', '--disable-dev-shm-usage', '--no-proxy-server',
                  '--disable-background-networking', f'--user-data-dir={self.folder}', 'about:blank']
         self.process = subprocess.Popen(['/bin/sh', '-c', f'exec "$@" 3<&{theirs_in} 4>&{theirs_out}', 'sh', *words],
                                         pass_fds=[theirs_in, theirs_out], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
