@@ -7,7 +7,8 @@
 
 #include <jansson.h>
 
-/* Of a volume-list answer with health, which is consumed: {"ok", "source", "volumes": [...]}. A row has "uuid", "name", "health" (or "deleted") and "labels", and what is known of "preset", "claim",
+/* Of a volume-list answer with health, which is consumed: {"ok", "source", "volumes": [...]}. A row
+ * has "uuid", "name", "health" (or "deleted") and "labels", and what is known of "preset", "claim",
  * "bytes", "limit", "clients", "snapshots" and "failures". A refusal stays as it is. */
 json_t *inventory_of(json_t *list);
 

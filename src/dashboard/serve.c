@@ -13,7 +13,7 @@
  *   WB1  Whoever has neither a session nor the token gets the empty page, and nothing of the cell.
  *   WB2  Nobody changes anything through it.
  *   WB3  It ends when nobody can come any more: the last link and the last session are over, and
- *        there is no token; or when its home has gone. After a revocation it first tells open pages.
+ *        there is no token; or when its home has gone. Open pages first learn of a revocation.
  *   WB4  A session is never a cookie, which browsers send to every port of a host. The page keeps
  *        it in the storage of its origin, and sends it as a bearer token.
  */

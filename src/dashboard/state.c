@@ -151,7 +151,7 @@ static const char *headline(enum level level, const struct step *next)
     if (level == LEVEL_WELL)
         return "Healthy";
     if (level == LEVEL_UNKNOWN)
-        return "Unknown: most of the cell is out of reach";
+        return "Unknown: most of the cell is unreachable";
     return next && next->only_waits ? "Available; the cell is repairing itself"
                                     : "Available, but the cell needs attention";
 }

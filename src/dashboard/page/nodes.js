@@ -10,7 +10,7 @@ function makeNode() {
 }
 
 function stateWords(node) {
-  if (node.level === UNKNOWN) return node.unreached ? 'unknown: it is out of reach' : 'unknown';
+  if (node.level === UNKNOWN) return node.unreached ? 'unknown: it is unreachable' : 'unknown';
   if (node.isolated) return 'is partitioned, as requested';
   if (!node.answers) return `does not answer${node.gone_ms ? `, known since ${clock(node.gone_ms)}` : ''}`;
   return node.leaving ? 'is leaving the cell' : 'up_seconds' in node ? `up for ${lasting(node.up_seconds * 1000)}` : 'runs';

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * events.h: what happened to the cell in the last hour, as this node saw it: which node fell silent
- * or came back, and which volume got another primary or was deleted. The newest EVENTS_MAX are kept. Pure.
+ * or came back, and which volume got another primary or was deleted. The newest EVENTS_MAX are
+ * kept. Pure.
  */
 #ifndef PACTFS_NODE_CELL_OVERVIEW_EVENTS_H
 #define PACTFS_NODE_CELL_OVERVIEW_EVENTS_H
