@@ -1747,7 +1747,7 @@ See _docs/uses/kubernetes.md_.
 *pactfs run* _QUEUE_ *--* _COMMAND_...
 	Run a command near its data, or on an idle machine. QUEUE is a directory in a volume; pactfs job serve creates it. A worker runs the job as you, in a sandbox. Its output and exit code are passed on; exit code 125 means that it was cancelled or lost.
 
-	The job has no network or standard input. It gets your exported variables, except secrets. It sees the volumes that it names at the same paths. Files in $PACTFS\_OUT join its result. With *--with*, it starts in the directory of the copies. With *--checkpoint*, it saves its state into $PACTFS\_OUT at SIGNAL and exits with 85, or criu saves its processes. See docs/advanced/jobs.md.
+	The job has no network or standard input. It gets the variables that its command names, except secrets. It sees the volumes that it names at the same paths. Files in $PACTFS\_OUT join its result. With *--with*, it starts in the directory of the copies. With *--checkpoint*, it saves its state into $PACTFS\_OUT at SIGNAL and exits with 85, or criu saves its processes. See docs/advanced/jobs.md.
 
 	*--on* _NODE_
 		only on this machine

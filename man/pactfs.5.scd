@@ -390,7 +390,7 @@ It says who decides a transaction over several volumes when its client fails dur
 
 With *share = session* only. It applies when another machine has changed a file since it was opened here.
 
-- *abort*: *close* and *fsync* fail with ESTALE, and the local writes are discarded.
+- *abort*: *close* and *fsync* fail with ESTALE, and the local writes are saved as unsent changes.
 - *ignore*: the last writer wins, with its whole file.
 - *keep-both*: the local version becomes a conflict copy, named after the machine and the time.
 - *serial*: as *ignore* if a program here emptied the file before any program here read it; otherwise as *abort*.

@@ -18,6 +18,7 @@
 #include "admin/hint.h"
 #include "admin/leaving.h"
 #include "admin/mounts.h"
+#include "admin/next_command.h"
 #include "admin/own_cells.h"
 #include "admin/unit.h"
 #include "admin/wait.h"
@@ -124,8 +125,9 @@ static int join_running(struct up *up, struct client *client)
     } else if (mount && option_given(up->arguments, "--allow-other") &&
                json_is_false(json_object_get(status, "allow_other"))) {
         code = complain("the volume is mounted at %s already, for one user only. To open it to "
-                        "others: pactfs umount %s, then pactfs mount --allow-other %s %s",
-                        mount, shell_word(up->home), shell_word(mount), shell_word(up->home));
+                        "others: pactfs umount %s, then %s",
+                        mount, shell_word(up->home),
+                        mount_local_again(up->arguments, mount, up->home, status));
     } else if (mount && lacks_mount_flags(up->arguments, mount)) {
         code = complain("the volume is mounted at %s already, without these flags. Unmount it "
                         "first: pactfs umount %s",
@@ -304,8 +306,9 @@ static int report_running(const struct up *up)
     int code = EXIT_DONE;
     if (stopped)
         code = complain("%s is already running, but %s on the same machine is not. Only one of "
-                        "their homes is known as %s, so name the other: pactfs up HOME",
-                        home->file.self, stopped->name, up->arguments->words[0]);
+                        "their homes is known as %s, so name the other: %s",
+                        home->file.self, stopped->name, up->arguments->words[0],
+                        NEXT_COMMAND(up->arguments, .words = {"HOME"}, .without = {"--home"}));
     else
         printf("the node is already running\n");
     free(home);
@@ -376,8 +379,8 @@ static int check_new_volume_is_meant(const struct arguments *arguments)
     for (uint32_t i = 0; i < count && code == EXIT_DONE; i++)
         if (cells[i].role == ROLE_NODE)
             code = complain("this machine has joined several cells. To create a local volume, add "
-                            "--mount DIR. To start a node, name its home, as in: pactfs up %s",
-                            shell_word(cells[i].home));
+                            "--mount DIR. To start a node, name its home, as in: %s",
+                            NEXT_COMMAND(arguments, .words = {cells[i].home}));
     free(cells);
     return code;
 }

@@ -233,7 +233,7 @@ class Demo(Shown):
         code = self.good('invite', '--client', '--home', os.path.join(self.dir, 'alpha')).strip()
         self.bad('join', code, home, '--listen', '127.0.0.1:4700', code=2, says=['leave --listen out'])
         self.good('join', code, home)
-        self.bad('join', code, home + '2', says=['used already', ': pactfs invite\n'])  # on another machine, from its home
+        self.bad('join', code, home + '2', says=['used already', ': pactfs invite --client\n'])  # on another machine, from its home
         code = self.good('invite', '--home', os.path.join(self.dir, 'alpha')).strip()
         self.bad('join', code, home + '2', code=2, says=['--listen'])
         self.assertIn('gamma', self.good('node', 'list', '--home', home))

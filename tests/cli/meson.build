@@ -1,6 +1,6 @@
 # The command from outside, each case in a folder of its own.
 cli_env = environment({'PACTFS': pactfs.full_path()})
-foreach name : ['round', 'bad', 'rot', 'history', 'sim', 'cell', 'demo', 'multi_writer', 'join', 'full_disk', 'hints', 'suggestions', 'stored', 'quota', 'backup', 'backup_faults', 'backup_random', 'backup_restore', 'backup_snapshots', 'links', 'rollback', 'figures', 'text', 'refusals', 'records', 'grammar']
+foreach name : ['round', 'bad', 'rot', 'history', 'sim', 'cell', 'demo', 'multi_writer', 'join', 'full_disk', 'hints', 'suggestions', 'suggestions_source', 'stored', 'quota', 'backup', 'backup_faults', 'backup_random', 'backup_restore', 'backup_snapshots', 'links', 'rollback', 'figures', 'text', 'refusals', 'records', 'grammar']
   test('cli_' + name, python, suite: 'cli', args: files(name + '_test.py'), depends: pactfs, env: cli_env,
     timeout: 300)
 endforeach

@@ -17,8 +17,9 @@ const struct verb job_commands[] = {
             "as you, in a sandbox. Its output and exit code are passed on; exit code 125 means "
             "that it was cancelled or lost.",
         .details =
-            "The job has no network or standard input. It gets your exported variables, except "
-            "secrets. It sees the volumes that it names at the same paths. Files in $PACTFS_OUT "
+            "The job has no network or standard input. It gets the variables that its command "
+            "names, except secrets. It sees the volumes that it names at the same paths. Files in "
+            "$PACTFS_OUT "
             "join its result. With --with, it starts in the directory of the copies. With "
             "--checkpoint, it saves its state into $PACTFS_OUT at SIGNAL and exits with 85, or "
             "criu saves its processes. See docs/advanced/jobs.md.",

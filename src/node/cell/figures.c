@@ -43,7 +43,7 @@ static const struct figure node_started = {"pactfs_node_start_time_seconds", FIG
                                            "Start time of the node, in seconds since 1970"};
 static const struct figure node_expires = {
     "pactfs_node_certificate_expiration_time_seconds", FIGURE_GAUGE,
-    "Expiry time of the node's certificate, in seconds since 1970; it is renewed a month earlier"};
+    "Expiry time of the node's certificate, in seconds since 1970; it is renewed long before"};
 static const struct figure node_messages = {"pactfs_node_messages_total", FIGURE_COUNTER,
                                             "Messages from and to other machines"};
 static const struct figure node_bytes = {"pactfs_node_network_bytes_total", FIGURE_COUNTER,

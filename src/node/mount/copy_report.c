@@ -163,7 +163,6 @@ static const struct figure bytes = {"pactfs_taken_bytes", FIGURE_GAUGE,
 static const struct figure met = {"pactfs_taken_changes_total", FIGURE_COUNTER,
                                   "Reintegrated offline changes, by outcome"};
 
-/* As in the table of docs/advanced/offline.md. */
 static const char *const fates[APART_FATE_COUNT] = {
     [APART_DONE] = "done",           [APART_NOTHING] = "nothing",
     [APART_KEPT] = "kept",           [APART_BESIDE] = "beside",
