@@ -92,19 +92,35 @@ static void remove_mount(struct restoring *r)
     r->then[0] = 0;
 }
 
-/* Forks a process that removes the mount if this one is killed, even with its process group. */
+static struct entry_at open_entry(const char *path);
+
+/* The lifeline carries the path of the draft, once that is known. */
+static void clean_up_after(struct restoring *r)
+{
+    size_t len = 0;
+    ssize_t got;
+    while ((got = read(STDIN_FILENO, r->draft + len, sizeof r->draft - len)) > 0)
+        len += (size_t)got;
+    if (got < 0)
+        return;
+    remove_mount(r);
+    if (len && !r->draft[len - 1])
+        (void)rollback_remove(&r->rollback, open_entry(r->draft));
+}
+
+/* Forks a process that removes the mount and the draft if this one is killed, even with its process
+ * group. */
 static bool start_cleaner(struct restoring *r)
 {
     int ends[2];
-    char nothing;
     if (pipe2(ends, O_CLOEXEC) != 0)
         return false;
     r->cleaner = fork();
     if (r->cleaner == 0) {
         process_isolate((struct streams){ends[0], PROCESS_NULL, PROCESS_NULL});
         (void)signal(SIGPIPE, SIG_IGN);
-        if (chdir("/") == 0 && read(STDIN_FILENO, &nothing, 1) == 0)
-            remove_mount(r);
+        if (chdir("/") == 0)
+            clean_up_after(r);
         _exit(0);
     }
     close(ends[0]);
@@ -380,6 +396,8 @@ static int put_copy(struct restoring *r)
         return say_both_there(r);
     if (exists(r->draft))
         return complain("%s is in the way; remove it, or try again", r->draft);
+    if (r->cleaner > 0 && write(r->lifeline, r->draft, strlen(r->draft) + 1) < 0)
+        return complain("the restore cannot begin: %s", strerror(errno));
     bool copied = rollback_check(&r->rollback, r->source, draft) &&
                   rollback_run(&r->rollback, r->source, draft);
     int code = copied ? name_copy(r, draft) : say_failure(r, "Nothing was restored");

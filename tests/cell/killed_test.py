@@ -79,6 +79,20 @@ class Killed(cell.Mounting):
         self.assertEqual(self.earlier_mounts(), [])
         self.assertFalse(os.path.exists(os.path.dirname(points[0])))
 
+    def test_restore_of_a_removed_tree(self):
+        os.mkdir(f'{self.here}/tree')
+        for number in range(2000):
+            pathlib.Path(self.here, f'tree/{number}').write_text('then')
+        run(PACTFS, 'snapshot', 'create', 'v', 'then', '--home', self.node.home)
+        os.rename(f'{self.here}/tree', f'{self.here}/moved')
+        before = processes()
+        child = self.start('restore', f'{self.here}/tree', '--at', 'then')
+        while child.poll() is None and not glob.glob(f'{self.here}/tree.restoring-*'):
+            pass
+        self.kill(child)
+        self.wait_for('its processes end', lambda: processes() <= before)
+        self.assertEqual(os.listdir(self.here), ['moved'])
+
     def earlier_mounts(self):
         records = ''.join(text_of(path) for path in glob.glob(f'{self.node.home}/mounts/*[0-9]'))
         points = [line.split(' ')[1] for line in text_of('/proc/self/mounts').splitlines()]
