@@ -660,7 +660,7 @@ See _docs/operate/backup.md_.
 	*--snapshot* _NAME_
 		the files of this snapshot in the backup
 	*--only* _PATH_
-		only this file or directory
+		only this file or directory, without its parents
 	*--volume* _NAME_
 		which volume, by name, folder or start of its UUID
 	*--key* _FILE_
@@ -720,7 +720,7 @@ See _docs/operate/backup.md_.
 	*--snapshot* _NAME_
 		the files of this snapshot in the backup
 	*--only* _PATH_
-		only this file or directory
+		only this file or directory, without its parents
 	*--volume* _NAME_
 		which volume, by name, folder or start of its UUID
 	*--overwrite*

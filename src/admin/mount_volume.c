@@ -322,6 +322,21 @@ void mount_flags_suggest(struct next_command *next, const char *flags)
             next_command_add(next, mount_flags[i].option, NULL);
 }
 
+const char *home_start_command(const char *home)
+{
+    static const struct arguments none;
+    struct next_command next = {.command = "up", .words = {home}};
+    struct home_state state;
+    home_load_state(home, &state);
+    if (state.last[0])
+        next_command_add(&next, "--mount", state.last);
+    for (size_t i = 0; state.last[0] && i < FLAG_COUNT; i++)
+        if (has_flag(state.last_flags, mount_flags[i].flag) &&
+            hint_table()->takes("up", mount_flags[i].option))
+            next_command_add(&next, mount_flags[i].option, NULL);
+    return next_command_text(&none, &next);
+}
+
 bool mount_flags_read_only(const char *flags)
 {
     return has_flag(flags, "ro");

@@ -93,6 +93,8 @@ enum err mounts_look_up(const char *home, const struct mount_entry *entry, struc
 void mount_flags_given(const struct arguments *arguments, char flags[MOUNT_FLAGS_MAX]);
 /* The reverse: adds the options that ask for these flags. */
 void mount_flags_suggest(struct next_command *next, const char *flags);
+/* The `pactfs up` that starts this home, and mounts a local volume as it was mounted last. */
+const char *home_start_command(const char *home);
 /* Is ro, or notify, among such flags? They may be NULL. */
 bool mount_flags_read_only(const char *flags);
 bool mount_flags_ino32(const char *flags);

@@ -28,8 +28,7 @@ void next_command_add(struct next_command *next, const char *option, const char 
 
 static bool keeps(const struct next_command *next, const char *option)
 {
-    static const char *const for_one_command[] = {"--yes", "--force", "--overwrite", "--dry-run",
-                                                  "--json"};
+    static const char *const for_one_command[] = {"--yes", "--force", "--overwrite", "--json"};
     for (const struct next_option *added = next->options; added->name; added++)
         if (strcmp(added->name, option) == 0)
             return false;

@@ -223,7 +223,12 @@ static void note_other_path(const struct resolving *r, const struct as_path *pat
     free(other);
 }
 
-static void note_other_name(const struct resolving *r, const struct volume_place *place)
+static bool is_in_cell(const struct volume_ref *ref, const struct cell_home *home)
+{
+    return ref->cell && memcmp(ref->cell->file.uuid, home->file.uuid, sizeof home->file.uuid) == 0;
+}
+
+static enum err note_other_name(const struct resolving *r, const struct volume_place *place)
 {
     char path[HOME_PATH_MAX];
     struct store_error why;
@@ -235,12 +240,21 @@ static void note_other_name(const struct resolving *r, const struct volume_place
         home = cell_home_at(path);
     if (home)
         volume_identify(home->path, place->volume, &other);
-    if (home && other.uuid[0] && strcmp(other.uuid, r->ref->id.uuid) != 0)
+    const bool differs = home && other.uuid[0] && strcmp(other.uuid, r->ref->id.uuid) != 0;
+    enum err err = OK;
+    if (differs && option_given(r->arguments, "--home") && !is_in_cell(r->ref, home))
+        err = err_say(
+            r->why, ERR_USAGE,
+            "'%.64s' is a volume of the cell that --home names, and also a directory in another "
+            "cell's volume. Write %s for the first, or ./%.64s for the second",
+            r->word, other.uuid, r->word);
+    else if (differs)
         fprintf(stderr,
                 "pactfs: '%s' means the directory of that name. For the volume '%s' of the cell "
                 "'%s', write %s\n",
                 r->word, other.name, home->file.name, other.uuid);
     free(home);
+    return err;
 }
 
 /* --- choosing --- */
@@ -298,9 +312,7 @@ static enum err choose(const struct resolving *r, struct as_path *path)
         return err == OK ? take_dir(r, dir) : try_relayed_name(r, path, err);
     }
     err = take_path(r, path);
-    if (err == OK && r->ref->id.uuid[0])
-        note_other_name(r, &place);
-    return err;
+    return err == OK && r->ref->id.uuid[0] ? note_other_name(r, &place) : err;
 }
 
 enum err volume_find(const struct arguments *arguments, const char *word, unsigned flags,

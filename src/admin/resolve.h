@@ -11,7 +11,8 @@
  *   RS1  A path means the mounted volume, by its UUID, whatever has become of its name.
  *   RS2  A name is resolved once. Later requests carry volume_key, so they cannot reach a namesake.
  *   RS3  A word that is both a name and a path has one meaning for each command. If the other
- *        meaning is another volume, a note on stderr says which was taken.
+ *        meaning is another volume, a note on stderr says which was taken. A path into
+ *        another cell than the one that --home names is refused then.
  */
 #ifndef PACTFS_ADMIN_RESOLVE_H
 #define PACTFS_ADMIN_RESOLVE_H

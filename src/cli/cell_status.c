@@ -100,7 +100,7 @@ static void print_mounts(const json_t *mounts)
                 "          the volume has LOST changes that this mount had seen; files that were "
                 "open then give errors\n");
         if (json_object_get(one, "trouble"))
-            printf("          TROUBLE: %s\n", answer_text(one, "trouble"));
+            printf("          TROUBLE: %s\n", hint_sentence(answer_text(one, "trouble")));
         const json_t *cache = json_object_get(one, "cache");
         if (json_object_get(cache, "trouble"))
             printf("          TROUBLE with the cache %s: %s\n", answer_text(cache, "path"),
@@ -386,7 +386,8 @@ static json_t *status_for_client(const struct cell_home *home)
         return status;
     json_t *all = cell_volumes_where(home, NULL, CELL_ASK_MS);
     if (!answer_ok(all)) {
-        complain("the list of volumes may be incomplete: %s", answer_text(all, "error"));
+        complain("the list of volumes may be incomplete: %s",
+                 hint_sentence(answer_text(all, "error")));
         json_object_set_new(status, "volumes_incomplete", json_true());
     }
     json_array_foreach(json_object_get(all, "volumes"), i, one)

@@ -649,7 +649,7 @@ int command_invite(const struct arguments *arguments)
     if (option_given(arguments, "--json") || !answer_ok(answer))
         return print_answer(answer);
     if (json_get_string(answer, "warning"))
-        complain("warning: %s", answer_text(answer, "warning"));
+        complain("warning: %s", hint_sentence(answer_text(answer, "warning")));
     if (role == ROLE_GUEST)
         print_guests_code(answer);
     else

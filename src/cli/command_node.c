@@ -50,7 +50,7 @@ static int find_running(const char *word, char home[HOME_PATH_MAX], struct clien
 {
     int code = find_node(word, home, client);
     if (code == EXIT_STOPPED)
-        complain("nothing is running for %s. Start it with: pactfs up %s", home, shell_word(home));
+        complain("nothing is running for %s. Start it with: %s", home, home_start_command(home));
     return code;
 }
 

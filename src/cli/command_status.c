@@ -59,7 +59,8 @@ static void print_status(const json_t *status)
         printf("mounted   no; it runs only for a backup (process %llu), and stops with it\n",
                answer_number(status, "backup_pid"));
     else
-        printf("mounted   no; mount it with: pactfs mount DIR %s\n", shell_word(home));
+        printf("mounted   no; mount it with: %s\n",
+               mount_local_again(&(struct arguments){0}, "DIR", home, status));
     printf("running   process %llu, for ", answer_number(status, "pid"));
     print_time(answer_number(status, "up_seconds"));
     printf(", %s resident (of the index at most %s)\n", bytes(status, "resident_bytes", a),
@@ -89,8 +90,8 @@ static int status_at_rest(const struct arguments *arguments, const char *home)
         print_json(json_pack("{s:b, s:b, s:o, s:b}", "ok", 1, "running", 0, "home", json_name(home),
                              "volume", 1));
     else
-        printf("the volume in %s is not running. Start it with: pactfs up %s\n", home,
-               shell_word(home));
+        printf("the volume in %s is not running. Start it with: %s\n", home,
+               home_start_command(home));
     return EXIT_STOPPED;
 }
 

@@ -210,6 +210,12 @@ static void say_way_back(const struct trash *trash, const struct volume_ref *ref
     }
     if (trash->more)
         say_hint("\nThese are the latest %u; there are older ones.\n", LIST_MOST);
+    if (strncmp(trash->all[0].path, "/?/", 3) == 0) {
+        puts("\n/? stands for directories whose names are hidden from you, or unknown. Restore "
+             "such\n"
+             "a file by its former path, or ask root.");
+        return;
+    }
     snprintf(path, sizeof path, "%s%s", volume_ref_dir(ref, dir) ? dir : "DIR", trash->all[0].path);
     say_hint("\nTo restore the first: pactfs restore %s --at %s\n", shell_word(path),
              moment_before(&trash->all[0], before));

@@ -111,7 +111,9 @@ static int join_running(struct up *up, struct client *client)
     json_t *status = client_ask(client, "status", ANSWER_MS);
     const char *mount = json_get_string(status, "mount");
     long pid = (long)json_get_integer(status, "pid");
+    char flags[MOUNT_FLAGS_MAX];
     int code = EXIT_DONE;
+    mount_flags_given(up->arguments, flags);
     if (!answer_ok(status)) {
         code = complain_answer(status);
     } else if (mount && leaving_unmounts(status)) {
@@ -120,8 +122,9 @@ static int join_running(struct up *up, struct client *client)
                         mount, shell_word(up->home));
     } else if (mount && option_value(up->arguments, "--mount") && strcmp(mount, up->mount) != 0) {
         code = complain("the volume in %s is mounted at %s already, and a volume has one mount in "
-                        "this version. To see it at %s too: mount --bind %s %s",
-                        up->home, mount, up->mount, shell_word(mount), shell_word(up->mount));
+                        "this version. To see it at %s too: mount --bind%s%s %s %s",
+                        up->home, mount, up->mount, flags[0] ? " -o " : "", flags,
+                        shell_word(mount), shell_word(up->mount));
     } else if (mount && option_given(up->arguments, "--allow-other") &&
                json_is_false(json_object_get(status, "allow_other"))) {
         code = complain("the volume is mounted at %s already, for one user only. To open it to "

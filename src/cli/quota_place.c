@@ -27,8 +27,8 @@ static int reach(const struct volume_ref *volume, const char *word, struct quota
     if (volume->by_path || volume_ref_dir(volume, place->path))
         return EXIT_DONE;
     if (!volume->cell)
-        return complain("the volume in %s is not mounted. Mount it with: pactfs up %s", word,
-                        shell_word(word));
+        return complain("the volume in %s is not mounted. Mount it with: %s", word,
+                        home_start_command(volume->home));
     snprintf(place->path, sizeof place->path, "%s", volume->id.name);
     place->whole = true;
     place->errand = volume_errand(volume);

@@ -10,6 +10,7 @@
 
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/next_command.h"
 #include "io/json.h"
 
 #define ROUNDS_MOST 8u /* the machine may renew a certificate between a list and a revocation */
@@ -164,8 +165,8 @@ bool revoke_machine(const struct arguments *arguments, const struct cell_home *h
         *code = revoke_named(arguments, home, word, &matches);
     else if (matches.node)
         *code = complain("'%s' is a node. Removing it moves its replicas, and revokes its "
-                         "certificates: pactfs leave %s",
-                         word, shell_word(word));
+                         "certificates: %s",
+                         word, NEXT_COMMAND(arguments, .command = "leave"));
     else
         *code = refuse_unknown(answer, word);
     json_decref(matches.valid);

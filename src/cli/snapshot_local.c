@@ -13,6 +13,7 @@
 
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/mounts.h"
 #include "admin/snapshot.h"
 #include "core/base/assert.h"
 #include "core/client/snapshots.h"
@@ -127,8 +128,8 @@ int snapshot_local(const struct arguments *arguments, const struct volume_ref *v
     char dir[HOME_PATH_MAX];
     INVARIANT(volume->kind == REF_LOCAL_VOLUME && !name == (action == SNAPSHOT_LIST));
     if (!volume_ref_dir(volume, dir) || !mount_is_point(dir))
-        return complain("the volume in %s is not mounted. Mount it with: pactfs up %s",
-                        volume->home, shell_word(volume->home));
+        return complain("the volume in %s is not mounted. Mount it with: %s", volume->home,
+                        home_start_command(volume->home));
     if (!shows_snapshots(dir))
         return complain("%s/" SNAPSHOTS_NAME
                         " does not show the volume's snapshots. If it is a real "

@@ -9,6 +9,7 @@
 #include "admin/confirm.h"
 #include "admin/dry_run.h"
 #include "admin/hint.h"
+#include "admin/next_command.h"
 #include "cli/volume.h"
 #include "io/control/refusal.h"
 #include "io/json.h"
@@ -157,10 +158,11 @@ static json_t *check_standby(const struct arguments *arguments, const struct cel
         return NULL;
     return refusal_new(ERR_INVAL,
                        "This cell has the standby of '%s', and its source, the cell '%s', %s. To "
-                       "serve the volume here instead%s: pactfs standby promote %s%s",
+                       "serve the volume here instead%s: %s",
                        name, source, answers ? "answers" : "does not answer",
-                       answers ? ", without a loss" : ", if that cell is lost", name,
-                       answers ? "" : " --force");
+                       answers ? ", without a loss" : ", if that cell is lost",
+                       NEXT_COMMAND(arguments, .command = "standby promote",
+                                    .options = {{answers ? NULL : "--force"}}));
 }
 
 static void print_promotion(const char *name, const char *source)

@@ -39,7 +39,7 @@ class Growth(site.Case):
 
     def test_one_replica_is_healthy_and_its_risk_is_stated(self):
         nas, = self.cell(1)
-        self.assertIn('pactfs volume create NAME replicas=1', nas.run('volume', 'create', 'v', code=1).stderr)
+        self.assertIn('add replicas=1 to the command', nas.run('volume', 'create', 'v', code=1).stderr)
         self.assertIn('replicas=1', nas.run('volume', 'create', 'v', '--on', 'n1', code=1).stderr)
         self.assertIn('strong, large, vm or offline', nas.run('volume', 'create', 'v', '--contract', 'edge', 'replicas=1', code=1).stderr)
         self.assertIn('ALL DATA IS LOST', ' '.join(nas.run('volume', 'create', 'v', 'replicas=1').stdout.split()))

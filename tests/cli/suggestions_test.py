@@ -26,6 +26,7 @@ REFUSALS = (
     ('volume move v n1 --to X --dry-run', 'volume move v --dry-run --to CODE'),
     ('volume set v --dry-run', 'volume set v KEY=VALUE --dry-run'),
     ('volume show HOME', 'volume show VOLUME --home HOME'),
+    ('certificate revoke n1 --dry-run', 'leave n1 --dry-run'),
     ('hoard delete v path --dry-run', 'hoard delete v --dry-run'),
     ('snapshot set v --mkdir nobody', 'snapshot set v --mkdir root'),
     ('txn DIR --retry 3', 'txn DIR --retry 3 -- COMMAND'),
@@ -94,6 +95,32 @@ class Suggestions(site.Case):
             machine.shell(suggestion(machine.run('umount', self.dir)))
             self.assertEqual(self.options_of(self.dir), before)
             machine.run('umount', self.dir)
+
+    def test_local_volume_starts_as_it_was(self):
+        local, second = self.machine('local'), self.path('second')
+        local.up('--mount', self.dir, '--nosuid', '--noexec')
+        before = self.options_of(self.dir)
+        for words in ('status',), ('sync',), ('top',):
+            local.down()
+            local.shell(suggestion(local.run(*words, code=3)))
+            self.assertEqual(self.options_of(self.dir), before)
+        os.mkdir(second)
+        local.shell(local.run('up', '--mount', second, '--nodev', code=1).stderr.split('too: ')[1])
+        self.addCleanup(subprocess.run, ['umount', second], check=True)
+        self.assertIn('nodev', self.options_of(second))
+
+    def test_advice_stays_in_its_cell(self):
+        other = self.machine('other').init('--cell', 'other')
+        other.create('v', 'replicas=1')
+        warning = self.node.run('invite', '--client', '--uid', 2005, '--home', other.home).stderr
+        self.node.shell(re.search('pactfs user .*', warning)[0].replace('GROUPS', '27'))
+        self.assertEqual(['2005' in machine.run('user', 'list').stdout for machine in (self.node, other)], [False, True])
+        self.node.mount('v', where=self.path('v'))
+        self.assertIn('./v for the second', self.node.run('quota', 'set', 'v', '5M', '--home', other.home, code=None).stderr)
+        self.assertNotIn('MiB', self.node.run('quota', 'show', './v').stdout)
+
+    def test_a_node_is_not_taken_for_a_client(self):
+        self.assertNotIn('pactfs ', self.node.run('grant', 'create', 'v', '--machine', 'n1', code=1).stderr.removeprefix('pactfs: '))
 
     def test_restricted_client_stays_bound(self):
         top = self.node.mount('v')

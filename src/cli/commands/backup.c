@@ -13,10 +13,10 @@
     FLAG("--endpoint", "URL", "for s3://: the S3 service"),                       \
         FLAG("--region", "REGION", "for s3://: the region (default: us-east-1)"), \
         FLAG("--keys", "FILE|-", "for s3://: the access keys, as in pactfs s3 create")
-#define CHOICE                                                                   \
-    FLAG("--at", "TIME", "the last backup made by then, instead of the newest"), \
-        FLAG("--snapshot", "NAME", "the files of this snapshot in the backup"),  \
-        FLAG("--only", "PATH", "only this file or directory"),                   \
+#define CHOICE                                                                      \
+    FLAG("--at", "TIME", "the last backup made by then, instead of the newest"),    \
+        FLAG("--snapshot", "NAME", "the files of this snapshot in the backup"),     \
+        FLAG("--only", "PATH", "only this file or directory, without its parents"), \
         FLAG("--volume", "NAME", "which volume, by name, folder or start of its UUID")
 
 static bool is_piped(const struct arguments *arguments)

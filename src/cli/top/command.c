@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "admin/hint.h"
+#include "admin/mounts.h"
 #include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/top/top.h"
@@ -29,8 +30,8 @@ static int nothing_runs(const struct subject *subject)
     else if (subject->volume.name[0])
         complain("'%s' is not mounted on this machine", subject->volume.name);
     else
-        complain("nothing is running for %s. Start it with: pactfs up %s", subject->home,
-                 shell_word(subject->home));
+        complain("nothing is running for %s. Start it with: %s", subject->home,
+                 home_start_command(subject->home));
     return EXIT_STOPPED;
 }
 

@@ -65,8 +65,7 @@ static enum err refuse_few(const struct plane *plane, const struct applicant *ap
         return err_say(why, ERR_NO_VIEW,
                        "The contract needs %u replicas, at least %u to write, and 1 node runs and "
                        "has free space. Add nodes (pactfs invite), or begin with one replica, "
-                       "which survives no failure: add replicas=1 to the contract, as in pactfs "
-                       "volume create NAME replicas=1",
+                       "which survives no failure: add replicas=1 to the command",
                        contract->replicas, contract->least);
     if (!applicant->needs_all_replicas)
         return err_say(why, ERR_NO_VIEW,

@@ -136,8 +136,9 @@ enum err node_mount(struct node *node, const struct order *order, struct store_e
         return err_say(
             error, ERR_BUSY,
             "the volume is mounted at %.150s already, and a volume has one mount in this "
-            "version. To see it elsewhere too: mount --bind '%.150s' ...",
-            mount_dir(node->mount), mount_dir(node->mount));
+            "version. To see it elsewhere too: mount --bind%s%.100s '%.150s' ...",
+            mount_dir(node->mount), order->flags && order->flags[0] ? " -o " : "",
+            order->flags ? order->flags : "", mount_dir(node->mount));
     struct mount_options options = {.dir = order->dir,
                                     .fsname = order->source,
                                     .flags = order->flags && order->flags[0] ? order->flags
@@ -155,8 +156,6 @@ enum err node_mount(struct node *node, const struct order *order, struct store_e
         snprintf(node->last_flags, sizeof node->last_flags, "%s",
                  options.flags ? options.flags : "");
     node->others = err == OK && others;
-    (void)snprintf(node->mount_flags, sizeof node->mount_flags, "%s",
-                   options.flags ? options.flags : "");
     node->while_mounted = err == OK && order->ends;
     if (node->while_mounted)
         setsid(); /* before, it was in the group of whoever mounts (admin/start.c) */

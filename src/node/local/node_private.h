@@ -49,13 +49,12 @@ struct node {
     bool stops_then; /* the latter, and when it succeeds the node ends */
     bool made_volume;
     bool background;
-    bool for_backup;       /* see node_options */
-    const char *flags;     /* of mounts that name none */
-    bool allow_other;      /* of every mount */
-    bool others;           /* may use the one that there is, or was last */
-    char mount_flags[128]; /* likewise, of that mount */
-    bool lost;             /* what programs wrote last, as far as is known */
-    bool while_mounted;    /* it ends with the mount */
+    bool for_backup;    /* see node_options */
+    const char *flags;  /* of mounts that name none */
+    bool allow_other;   /* of every mount */
+    bool others;        /* may use the one that there is, or was last */
+    bool lost;          /* what programs wrote last, as far as is known */
+    bool while_mounted; /* it ends with the mount */
     bool stopping, draining, store_closed;
     struct readings readings;
     uint64_t started_ns;

@@ -114,7 +114,7 @@ static void request_status(struct node *node, struct control_peer *peer, const s
         node->mount ? json_name(mount_dir(node->mount)) : NULL, "preset", "local", "resident_bytes",
         json_number(resident_bytes()), "cache_bytes", json_number(node->cache), "store",
         store_json(node->store, &node->contract), "service", service_json(node));
-    json_object_set_new(status, "mount_flags", json_name(node->mount_flags));
+    json_object_set_new(status, "mount_flags", json_name(node->last_flags));
     if (node->for_backup)
         json_object_set_new(status, "backup_pid", json_integer(getppid()));
     control_finish_json(peer, status);

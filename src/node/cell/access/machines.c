@@ -64,8 +64,8 @@ void access_enrol(struct edit *edit, const struct identity *client, const char *
 
 /* --- finding one --- */
 
-/* `uid`: the user to whom it is bound, or IDENTITY_UID_ANY. */
-static bool find_namesake(const struct cell *cell, const char *name, int64_t *uid)
+/* Sets the role and the user of `rights`. A node's other certificates count as a node's. */
+static bool find_namesake(const struct cell *cell, const char *name, struct machine_rights *rights)
 {
     struct key_range range = catalog_keys(cell->catalog, ISSUED_KEYS);
     bool found = false;
@@ -79,7 +79,8 @@ static bool find_namesake(const struct cell *cell, const char *name, int64_t *ui
         found = owner && role && strcmp(owner, name) == 0 && cell_role(role) != ROLE_GUEST &&
                 !json_get_true(issued, "restricted") &&
                 json_get_integer(issued, "not_after") > cell_wall(cell) / 1000000000;
-        *uid = json_get_integer(issued, "uid");
+        rights->role = json_get_integer(issued, "node") ? ROLE_NODE : ROLE_CLIENT;
+        rights->uid = json_get_integer(issued, "uid");
         json_decref(issued);
     }
     return found;
@@ -87,14 +88,19 @@ static bool find_namesake(const struct cell *cell, const char *name, int64_t *ui
 
 bool access_has_namesake(const struct cell *cell, const char *name)
 {
-    int64_t uid;
-    return find_namesake(cell, name, &uid);
+    struct machine_rights rights;
+    return find_namesake(cell, name, &rights);
 }
 
 static enum err say_unknown(const struct cell *cell, const char *name, struct store_error *why)
 {
-    struct machine_rights restricted = {.role = ROLE_CLIENT, .restricted = true};
-    if (find_namesake(cell, name, &restricted.uid))
+    struct machine_rights restricted = {.restricted = true};
+    const bool exists = find_namesake(cell, name, &restricted);
+    if (exists && restricted.role == ROLE_NODE)
+        return err_say(
+            why, ERR_NOENT,
+            "The machine '%s' is a node: it reaches every volume, and cannot be restricted.", name);
+    if (exists)
         return err_say(why, ERR_NOENT,
                        "The machine '%s' is not restricted: it reaches every volume, and grants do "
                        "not apply to it. To restrict a client, revoke its certificate (pactfs "
