@@ -90,7 +90,7 @@ class OwnMount(Users):
                 echo new > m/$dir/file; pactfs restore m/$dir --at then --overwrite; grep -qx old m/$dir/file
             done
             test $(stat -c %g m/team/file) = {TEAM}""", groups=[TEAM])
-        self.assertEqual(re.findall(r'not atomic: (.*?), .*/m/(\w+) --overwrite --at', said), [('on your own mount', 'team')], said)
+        self.assertEqual(re.findall(r'not atomic: (.*?), .* m/(\w+) --overwrite --at', said), [('on your own mount', 'team')], said)
         self.assertEqual(said.count('not atomic'), 1, said)
 
 
