@@ -146,7 +146,7 @@ class Volumes(advice.Case):
 
 class Disks(advice.Case):
     def test_old_versions_of_one_volume_on_a_backup(self):
-        n1, n2 = self.machine('n1', disk='2g').init(), self.machine('n2', disk='500m')
+        n1, n2 = self.machine('n1', disk='2g').init(), self.machine('n2', disk='600m')
         n2.join(n1).wait_for_nodes(2)
         for name in 'other', 'v':
             n1.create(name, 'replicas=2', VERSIONS, 'failover=1s')
@@ -154,12 +154,22 @@ class Disks(advice.Case):
         other, where = n1.mount('other'), n1.mount('v')
         site.write(f'{other}/deleted', b'in the trash')
         os.unlink(f'{other}/deleted')
-        for _ in range(45):
+        for _ in range(75):  # half of the disk, so that the file which takes the rest is smaller
             site.write(f'{where}/file', DATA)
         leave_free(n2.home, 20 * MIB)
         with advice.ends(n1, 'space-low') as doctor:
             doctor.follow('free-space', 'Old versions and the trash of v fill the disk of n2')
         self.assertIn('deleted', n1.run('trash', 'list', 'other').stdout)
+
+    def test_the_registry_is_no_other_data(self):
+        nodes = [self.machine('n1', disk='400m').init()]
+        nodes += [self.machine(name, disk='400m').join(nodes[0]) for name in ('n2', 'n3')]
+        until('n3 has a member of the registry', lambda: glob.glob(f'{glob.escape(nodes[2].home)}/registry/etcd/member/wal/*.wal'))
+        other = leave_free(nodes[2].home, 20 * MIB)
+        with advice.ends(nodes[0], 'space-low') as doctor:
+            doctor.wait('it names the registry', lambda: 'the registry (' in doctor.output())
+            doctor.advises('free-space', 'Other data fills the disk of n3')
+            os.unlink(other)
 
     def test_a_disk_that_refuses_writes(self):
         node = self.machine('n1', disk='300m').init()

@@ -36,6 +36,7 @@ static const struct {
     [HOLDER_LOG] = {"log", "uncleaned or reserved log"},
     [HOLDER_DELETED_VOLUMES] = {"deleted_volumes", "deleted volumes"},
     [HOLDER_QUARANTINE] = {"quarantine", "quarantine"},
+    [HOLDER_REGISTRY] = {"registry", "the registry"},
     [HOLDER_RESERVE] = {"registry_reserve", "the registry's reserve"},
     [HOLDER_OTHER] = {"other", "other data or chunks"},
 };

@@ -23,7 +23,8 @@ enum space_holder {
     HOLDER_LOG, /* not cleaned yet, or kept for replicas that are away */
     HOLDER_DELETED_VOLUMES,
     HOLDER_QUARANTINE,
-    HOLDER_RESERVE, /* free, but kept for the registry */
+    HOLDER_REGISTRY, /* the files of its member */
+    HOLDER_RESERVE,  /* free, but kept for the registry */
     HOLDER_OTHER,
     HOLDERS
 };

@@ -188,13 +188,13 @@ static struct step *free_in_volume(const struct exam *exam, const struct tenant 
     return cause && has_history ? free_history(exam, tenant, cause, tenant->has_snapshots) : NULL;
 }
 
-/* HOLDERS: there is none. The registry's reserve cannot be freed. */
+/* HOLDERS: there is none. The registry and its reserve cannot be freed. */
 static enum space_holder largest_holder(const struct space_use *use, enum space_holder except)
 {
     enum space_holder best = HOLDERS;
     for (enum space_holder holder = 0; holder < HOLDERS; holder++)
-        if (holder != except && holder != HOLDER_RESERVE && use->bytes[holder] &&
-            (best == HOLDERS || use->bytes[holder] > use->bytes[best]))
+        if (holder != except && holder != HOLDER_REGISTRY && holder != HOLDER_RESERVE &&
+            use->bytes[holder] && (best == HOLDERS || use->bytes[holder] > use->bytes[best]))
             best = holder;
     return best;
 }

@@ -15,25 +15,34 @@
 
 #define REST_TICKS 4u
 
-/* The stores of deleted volumes are closed, so a worker thread measures their files. */
+/* The stores of deleted volumes are closed, so a worker thread measures their files, and etcd's. */
 struct count {
     struct env_job job;
     struct disk_use *disk;
     struct space_use use;
     uint64_t used;
+    char registry[HOME_PATH_MAX + 16];
     uint32_t dir_count;
     char *dirs[CELL_VOLUMES_MAX + 1]; /* ended by NULL */
 };
 
-static void measure_deleted(struct env_job *job)
+static uint64_t bytes_below(char *const *dirs)
 {
-    struct count *count = OWNER(job, struct count, job);
-    FTS *walk = count->dir_count ? fts_open(count->dirs, FTS_PHYSICAL | FTS_NOCHDIR, NULL) : NULL;
+    uint64_t bytes = 0;
+    FTS *walk = dirs[0] ? fts_open(dirs, FTS_PHYSICAL | FTS_NOCHDIR, NULL) : NULL;
     for (const FTSENT *at; walk && (at = fts_read(walk));)
         if (at->fts_info == FTS_F)
-            count->use.bytes[HOLDER_DELETED_VOLUMES] += (uint64_t)at->fts_statp->st_blocks * 512;
+            bytes += (uint64_t)at->fts_statp->st_blocks * 512;
     if (walk)
         fts_close(walk);
+    return bytes;
+}
+
+static void measure(struct env_job *job)
+{
+    struct count *count = OWNER(job, struct count, job);
+    count->use.bytes[HOLDER_DELETED_VOLUMES] = bytes_below(count->dirs);
+    count->use.bytes[HOLDER_REGISTRY] = bytes_below((char *[]){count->registry, NULL});
 }
 
 static void measured(struct env_job *job)
@@ -80,8 +89,9 @@ void disk_use_tick(struct cell *cell, struct disk_use *disk, bool full)
         return;
     struct count *count = zalloc(sizeof *count);
     json_t *quarantine = quarantined_report(cell);
-    count->job = (struct env_job){.run = measure_deleted, .done = measured};
+    count->job = (struct env_job){.run = measure, .done = measured};
     count->disk = disk;
+    (void)snprintf(count->registry, sizeof count->registry, "%s/registry", cell->home.path);
     count->used = space.total - space.available;
     count->use.bytes[HOLDER_QUARANTINE] = (uint64_t)json_get_integer(quarantine, "bytes");
     json_decref(quarantine);
