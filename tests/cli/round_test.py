@@ -302,7 +302,7 @@ class Round(volume.Case):
         self.assertEqual((code, 'user_allow_other in /etc/fuse.conf' in said), (1, True), said)
         self.assertEqual(as_nobody(*up)[0], 0)
         code, said = as_nobody(*up, '--allow-other')
-        self.assertEqual((code, 'pactfs mount --allow-other' in said), (1, True), said)
+        self.assertEqual((code, f'pactfs mount {self.mount} {self.home} --allow-other' in said), (1, True), said)
         pid = json.loads(as_nobody('status', '--json', self.home)[1])['pid']
         with open(f'/proc/{pid}/root/etc/fuse.conf', 'w', encoding='utf-8') as conf:
             conf.write('user_allow_other\n')

@@ -12,7 +12,7 @@ import subprocess
 import urllib.request
 
 import harness
-from harness import advice, until
+from harness import advice, site, until
 from harness.processes import free_port, run, signal_all
 from restored_homes_test import restore_image, take_image, wait_for_members
 
@@ -133,6 +133,7 @@ class Cell(advice.Case):
     def test_a_departure_that_waits(self):
         n1, n2 = self.cell(2, disk='1g')
         n1.create('v', 'replicas=2')
+        site.write(f'{n1.mount("v")}/larger than tiny', os.urandom(101 << 20))
         self.machine('tiny', disk='100m').join(n1).wait_for_nodes(3)
         with contextlib.suppress(subprocess.TimeoutExpired):
             n1.run('leave', 'n2', '--yes', timeout=5)
