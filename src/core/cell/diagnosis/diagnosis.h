@@ -101,7 +101,8 @@ struct diagnosis {
     ROWS_OF(const struct finding *) findings;
     const struct step *next; /* DG4; or NULL */
     ROWS_OF(struct volume_summary) volumes;
-    const struct volume_report *weakest; /* that survives the fewest failures; or NULL */
+    /* It survives the fewest failures; or NULL. Without the registry, no tolerance is claimed. */
+    const struct volume_report *weakest;
 };
 
 /* Completes the facts (report_complete), and judges the volumes that have no verdict yet. The

@@ -53,12 +53,13 @@ DECLARE_REPORT(home_facts, HOME_FACTS);
 DECLARE_REPORT(data_disk_facts, DATA_DISK_FACTS);
 
 /* `status` is its answer; without one, `error` may say why. `current`: it has the registry.
- * `clock_ms`: how far it is ahead of the observer. */
+ * `clock_ms`: how far it is ahead of the observer. `stopped_home`: in an overview, its home, if
+ * that is the observer's own and does not run. */
 #define NODE_FACTS(F) \
     NODE_REPORT(F) F(MARK, unasked) F(MARK, answers) \
     F(PART, status, status_report) F(TEXT, error) \
     F(MARK, certificate_refused) F(FLAG, current) F(OFFSET, clock_ms) F(COUNT, gone_ms) \
-    F(TEXT, demo_dir) F(PART, peers, nodes_report)
+    F(TEXT, demo_dir) F(TEXT, stopped_home) F(PART, peers, nodes_report)
 DECLARE_REPORT(node_facts, NODE_FACTS);
 
 /* The `setting` is missing from the `file`. */

@@ -140,6 +140,16 @@ static void find_silent(struct exam *exam, const struct node_facts *node)
         hint_on(exam, finding, node, "when the machine is on", ARGV("up", exam->facts->any_home));
 }
 
+static void find_stopped_here(struct exam *exam, const struct node_facts *node)
+{
+    struct finding *finding =
+        FIND(exam, &node_silent, WARNING, node->name, "the node on this machine is not running");
+    finding->since_ms = count_if(node->gone_ms.n > 0, node->gone_ms.n);
+    note_absence(exam, finding, node);
+    *ADD_ROW(exam->arena, finding->hints) =
+        step_run(exam, step_new(exam, "hint", "to start it"), "", ARGV("up", node->stopped_home));
+}
+
 static void check_condition(struct exam *exam, const struct node_facts *node)
 {
     const struct home_facts *home = best_home(exam->facts, node);
@@ -174,7 +184,9 @@ static void check_condition(struct exam *exam, const struct node_facts *node)
         break;
     case NODE_UNREACHABLE:
     case NODE_ABSENT:
-        if (is_busy_copying(exam->facts, node))
+        if (node->stopped_home)
+            find_stopped_here(exam, node);
+        else if (is_busy_copying(exam->facts, node))
             FIND(exam, &node_busy, WARNING, name, "it is copying a volume, and answers too slowly");
         else if (!shut_out(exam->facts))
             find_silent(exam, node);

@@ -160,6 +160,15 @@ static bool can_cancel_move(const struct volume_report *volume)
            (phase == MOVE_IS_WAITING || phase == MOVE_IS_COPYING || phase == MOVE_IS_DRAINING);
 }
 
+/* Doctor has it as the alternative of its next step, which an overview does not show. */
+static void hint_size(struct exam *exam, struct finding *finding)
+{
+    const struct step *raise =
+        step_raise_size(exam, finding->volume, "to raise its size, if its disks have the space");
+    if (raise && exam->facts->scope.is == SCOPE_OVERVIEW)
+        *ADD_ROW(exam->arena, finding->hints) = raise;
+}
+
 static void add_hints(struct exam *exam, struct finding *finding)
 {
     const struct volume_report *volume = finding->volume;
@@ -174,6 +183,8 @@ static void add_hints(struct exam *exam, struct finding *finding)
         hint_here(exam, finding, "after deleting files", ARGV("clean", volume->name));
     else
         hint_here(exam, finding, "for details", ARGV("volume", "show", volume->name));
+    if (volume->size_reached)
+        hint_size(exam, finding);
 }
 
 static void check_health(struct exam *exam, const struct volume_report *volume)

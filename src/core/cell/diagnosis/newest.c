@@ -61,6 +61,13 @@ static bool is_listed(const struct exam *exam, const struct diagnosis *diagnosis
     return false;
 }
 
+/* A volume's verdict ignores the first seconds of the registry's outage. */
+static bool may_overstate(const struct cell_facts *facts, const struct volume_report *volume)
+{
+    return volume->tolerance.failures.n && is_no(registry_status(facts)->reachable) &&
+           !current_node(facts);
+}
+
 void summarize_volumes(const struct exam *exam, struct diagnosis *diagnosis)
 {
     EACH_ROW (volume, exam->facts->volumes) {
@@ -70,7 +77,7 @@ void summarize_volumes(const struct exam *exam, struct diagnosis *diagnosis)
         add_summary(
             exam, diagnosis,
             (struct volume_summary){.name = volume->name, .uuid = volume->uuid, .report = volume});
-        if (volume->tolerance.known &&
+        if (volume->tolerance.known && !may_overstate(exam->facts, volume) &&
             (!weakest || volume->tolerance.failures.n < weakest->tolerance.failures.n))
             diagnosis->weakest = volume;
     }

@@ -129,6 +129,9 @@ struct step *plan_start_nodes(const struct exam *exam)
     const struct home_facts *first = NULL;
     EACH_ROW (node, facts->nodes) {
         const struct home_facts *home = best_home(facts, node);
+        if (node->stopped_home)
+            return step_run(exam, step_new(exam, "start-node", "Start %s.", node->name), "",
+                            ARGV("up", node->stopped_home));
         if (can_start(facts, node) && (!first || compare_homes(home, first) > 0))
             first = home;
     }

@@ -201,24 +201,30 @@ static enum space_holder largest_holder(const struct space_use *use, enum space_
 
 /* --- a volume that has reached its size --- */
 
+struct step *step_raise_size(const struct exam *exam, const struct volume_report *volume,
+                             const char *text)
+{
+    struct contract contract;
+    if (!report_contract(volume, &contract) || !contract.size_bytes)
+        return NULL;
+    const char *size =
+        report_text(exam->arena, "size=%lluM", (unsigned long long)(contract.size_bytes >> 19));
+    return step_run_in_cell(exam, step_new(exam, "raise-size", "%s", text),
+                            ARGV("volume", "set", volume->name, size));
+}
+
 static struct step *free_volume(const struct exam *exam, const struct volume_report *volume)
 {
     const struct tenant tenant = tenant_of(exam, volume);
     const struct shortage shortage = {"the volume",
                                       largest_holder(&volume->volume_use.use, HOLDERS)};
     struct step *step = free_in_volume(exam, &tenant, shortage);
-    struct contract contract;
     if (!step)
         step = step_new(exam, CODE, "Delete files, snapshots or old versions of %s.", volume->name);
-    if (!report_contract(volume, &contract) || !contract.size_bytes)
-        return step;
-    const char *size =
-        report_text(exam->arena, "size=%lluM", (unsigned long long)(contract.size_bytes >> 19));
-    step->otherwise = step_run_in_cell(
-        exam,
-        step_new(exam, "raise-size", "Raise the size of %s, if its disks have the space.",
-                 volume->name),
-        ARGV("volume", "set", volume->name, size));
+    step->otherwise = step_raise_size(
+        exam, volume,
+        report_text(exam->arena, "Raise the size of %s, if its disks have the space.",
+                    volume->name));
     return step;
 }
 

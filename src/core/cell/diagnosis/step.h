@@ -66,4 +66,8 @@ plan_rule plan_salvage, plan_rescue, plan_scrub, plan_add_node, plan_lost_data, 
     plan_remove_nodes, plan_imports, plan_splits, plan_standbys, plan_await_volumes,
     plan_read_set_aside, plan_removed_home;
 
+/* plan_space.c: doubles the volume's size. NULL: it has none. */
+struct step *step_raise_size(const struct exam *exam, const struct volume_report *volume,
+                             const char *text);
+
 #endif
