@@ -1540,7 +1540,7 @@ See _docs/uses/kubernetes.md_.
 	The server asks the cell with this machine's certificate, and ends when no link or session is valid. See docs/operate/monitoring.md.
 
 	*--listen* _ADDR_:_PORT_
-		serve other machines too, over HTTPS
+		listen there; HTTPS unless it is a loopback address
 	*--certificate* _FILE_
 		a PEM file with the certificate chain and key for HTTPS
 	*--token* _FILE_

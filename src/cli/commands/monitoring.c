@@ -68,7 +68,7 @@ const struct verb monitoring_commands[] = {
      .details = "The server asks the cell with this machine's certificate, and ends when no link "
                 "or session is valid. See docs/operate/monitoring.md.",
      .flags = FLAGS(
-         FLAG("--listen", "ADDR:PORT", "serve other machines too, over HTTPS"),
+         FLAG("--listen", "ADDR:PORT", "listen there; HTTPS unless it is a loopback address"),
          FLAG("--certificate", "FILE", "a PEM file with the certificate chain and key for HTTPS"),
          FLAG("--token", "FILE", "accept the bearer token in FILE, as from Prometheus"),
          FLAG("--foreground", NULL, "run until stopped, for service managers"),
