@@ -14,7 +14,9 @@
 
 #include "admin/volume_state.h"
 #include "core/base/assert.h"
+#include "core/contract/explain.h"
 #include "dashboard/inventory.h"
+#include "dashboard/matters.h"
 #include "dashboard/sources.h"
 #include "dashboard/state.h"
 #include "io/json.h"
@@ -48,7 +50,7 @@ struct asker {
     pthread_cond_t wake;
     struct waiters waiters;
     struct sources *sources;
-    struct asker *slow; /* AS4; NULL in that one */
+    struct asker *slow, *prompt; /* AS4; NULL in these */
     /* of the thread alone */
     char *state;
     uint64_t state_ms;
@@ -89,13 +91,32 @@ static json_t *take_usage(const struct asker *asker, const char *uuid)
     return sources_ask_as_owner(asker->sources, request, CELL_ASK_MS);
 }
 
+/* The roles in the last view say nothing about a volume that no replica serves. */
+static void drop_roles(json_t *explained, const json_t *volume)
+{
+    const json_t *topics = json_object_get(explained, "topics");
+    json_auto_t *verdict = json_object();
+    volume_health_put(verdict, volume);
+    json_auto_t *words = matter_words(answer_text(verdict, "health_text"));
+    for (size_t i = 0; i < json_array_size(topics); i++) {
+        json_t *topic = json_array_get(topics, i);
+        if (strcmp(answer_text(topic, "topic"), explain_topic_name(EXPLAIN_NOW)) == 0)
+            json_object_set_new(topic, "sentences",
+                                json_pack("[o]", json_sprintf("%s.", json_string_value(words))));
+    }
+}
+
 static json_t *explain_volume(struct asker *asker, const char *uuid)
 {
     json_t *volume = sources_ask(asker->sources,
                                  with_health(cell_request("volume-show", "volume", uuid)), NODE_MS);
     if (!answer_ok(volume))
         return volume;
+    if (json_is_false(json_object_get(volume, "registry")))
+        count_registry_lost(volume);
     json_t *explained = volume_explained(volume);
+    if (!json_get_true(volume, "serves"))
+        drop_roles(explained, volume);
     json_object_set(explained, "source", json_object_get(volume, "source"));
     json_decref(volume);
     return explained ? explained
@@ -298,6 +319,7 @@ struct asker *asker_new(const char *home)
     pthread_t thread;
     struct asker *asker = start(home, sources_new(home));
     asker->slow = start(home, asker->sources);
+    asker->prompt = start(home, asker->sources);
     INVARIANT(pthread_create(&thread, NULL, renew, asker) == 0);
     pthread_detach(thread);
     return asker;
@@ -309,6 +331,8 @@ void asker_take(struct asker *asker, struct httpd_request *request, enum about a
     struct waiter *waiter = zalloc(sizeof *waiter);
     if (about == ABOUT_INVENTORY || about == ABOUT_USAGE)
         asker = asker->slow;
+    else if (about == ABOUT_STATE)
+        asker = asker->prompt;
     waiter->request = request;
     waiter->about = about;
     snprintf(waiter->name, sizeof waiter->name, "%s", name);

@@ -4,11 +4,12 @@
  * the home; so they see what its owner may.
  *
  * Law
- *   AS1  However many look, the cell is asked one thing at a time, and the same thing for all who
+ *   AS1  However many look, a thread asks one thing at a time, and the same thing for all who
  *        wait for it; how it is doing at most once in ASKER_FRESH_MS.
  *   AS2  An answer comes from the best informed node, and names it (sources.h).
  *   AS3  Whoever was taken gets an answer.
- *   AS4  The inventory and a volume's usage, which can take long, have a thread of their own.
+ *   AS4  The inventory and a volume's usage, which can take long, have a thread of their own. So
+ *        has the state, which therefore waits for no other question.
  */
 #ifndef PACTFS_CLI_WEB_ASKER_H
 #define PACTFS_CLI_WEB_ASKER_H

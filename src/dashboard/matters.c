@@ -61,6 +61,19 @@ static void add_command(struct text *line, const struct advised_command *command
     text_free(&words);
 }
 
+static bool offers(const json_t *steps, const char *machine, const json_t *command)
+{
+    for (size_t i = 0; i < json_array_size(steps); i++) {
+        const json_t *step = json_array_get(steps, i);
+        const char *place = json_get_string(step, "text") + strlen("On ");
+        if (strcspn(place, ",:") == strlen(machine) &&
+            strncmp(place, machine, strlen(machine)) == 0 &&
+            json_equal(json_object_get(step, "command"), command))
+            return true;
+    }
+    return false;
+}
+
 /* Commands that follow each other on one machine are one line. `when` may be "". */
 static void add_steps(json_t *steps, const struct step *step, const char *when)
 {
@@ -74,10 +87,12 @@ static void add_steps(json_t *steps, const struct step *step, const char *when)
         const char *machine = command->place == RUNS_HERE      ? "this machine"
                               : command->place == RUNS_ON_NODE ? command->node
                                                                : "the new machine";
-        json_array_append_new(
-            steps, json_pack("{s:o, s:o}", "text",
-                             json_sprintf("On %s%s%s:", machine, when[0] ? ", " : "", when),
-                             "command", json_name(text_string(&line))));
+        json_auto_t *words = json_name(text_string(&line));
+        if (!offers(steps, machine, words))
+            json_array_append_new(
+                steps, json_pack("{s:o, s:O}", "text",
+                                 json_sprintf("On %s%s%s:", machine, when[0] ? ", " : "", when),
+                                 "command", words));
         text_clear(&line);
     }
     text_free(&line);

@@ -399,10 +399,20 @@ static json_t *command_of(const char *words, const struct web_options *options)
     return command;
 }
 
+static json_t *up_command(const char *home)
+{
+    struct text line = {0};
+    text_add(&line, "pactfs up %s", shell_word(home));
+    json_t *command = json_name(text_string(&line));
+    text_free(&line);
+    return command;
+}
+
 /* A service manager starts a lasting process itself. */
 static json_t *commands_of(const struct web_options *options)
 {
-    return json_pack("{s:o, s:o, s:o, s:o}", "link", command_of("pactfs web", NULL), "start",
+    return json_pack("{s:o, s:o, s:o, s:o, s:o}", "up", up_command(options->home), "link",
+                     command_of("pactfs web", NULL), "start",
                      command_of("pactfs web", options->lasting ? NULL : options), "doctor",
                      command_of("pactfs doctor", NULL), "create",
                      command_of("pactfs volume create NAME", NULL));

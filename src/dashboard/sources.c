@@ -14,6 +14,7 @@
 #include "core/base/assert.h"
 #include "core/cell/diagnosis/facts.h"
 #include "io/json.h"
+#include "io/json_name.h"
 #include "io/os/clock.h"
 #include "node/report_json.h"
 
@@ -25,7 +26,8 @@
 
 struct sources {
     char home[HOME_PATH_MAX];
-    _Atomic uint64_t silent_ms[CELL_NODES_MAX]; /* SO2; at a node's number, modulo the size */
+    /* SO2: when a node last left a question unanswered; at its number, modulo the size */
+    _Atomic uint64_t no_overview_ms[CELL_NODES_MAX], no_other_ms[CELL_NODES_MAX];
     pthread_mutex_t lock;
     struct cell_place informant;
     uint64_t informed_ms; /* 0: there is no informant */
@@ -59,14 +61,21 @@ static json_t *with_source(json_t *answer, const char *name)
     return answer;
 }
 
+static bool is_passed_over(uint64_t silent_ms)
+{
+    return silent_ms && now_ms() - silent_ms < SOURCES_PASSED_MS;
+}
+
 /* SO2. NULL: it has not answered. `request` stays the caller's. */
 static json_t *ask_node(struct sources *sources, const struct cell_home *home,
                         struct node_question question, bool *stopped)
 {
-    _Atomic uint64_t *silent_ms = &sources->silent_ms[question.node->number % CELL_NODES_MAX];
-    const uint64_t since_ms = *silent_ms;
+    const uint32_t at = question.node->number % CELL_NODES_MAX;
+    const bool is_overview = strcmp(answer_text(question.request, "request"), "overview") == 0;
+    _Atomic uint64_t *silent_ms =
+        is_overview ? &sources->no_overview_ms[at] : &sources->no_other_ms[at];
     *stopped = false;
-    if (since_ms && now_ms() - since_ms < SOURCES_PASSED_MS)
+    if (is_passed_over(*silent_ms) || is_passed_over(sources->no_overview_ms[at]))
         return NULL;
     json_t *answer = cell_ask_node(home, question, stopped);
     *silent_ms = answer || *stopped ? 0 : now_ms();
@@ -96,15 +105,43 @@ json_t *sources_ask_nearest(struct sources *sources, json_t *request, int timeou
     return answer;
 }
 
+/* Its number is 0 if there is none. */
+static struct cell_place recent_informant(struct sources *sources)
+{
+    pthread_mutex_lock(&sources->lock);
+    const bool is_recent = sources->informed_ms && now_ms() - sources->informed_ms < RECENT_MS;
+    const struct cell_place informant = is_recent ? sources->informant : (struct cell_place){};
+    pthread_mutex_unlock(&sources->lock);
+    return informant;
+}
+
+/* A demo's node that is partitioned on request answers only through its home. NULL: no demo. */
+static struct cell_home *demo_home_of(const struct cell_home *home, const struct cell_place *node)
+{
+    char dir[HOME_PATH_MAX], path[HOME_PATH_MAX + RECORD_NAME_MAX];
+    if (!demo_of_home(home->path, dir) || !record_name_sound(node->name))
+        return NULL;
+    snprintf(path, sizeof path, "%s/%s", dir, node->name);
+    return cell_home_at(path);
+}
+
+static bool own_node_runs(const struct cell_home *home)
+{
+    struct client client;
+    const bool runs = home->file.node && client_open(&client, home->path);
+    if (runs)
+        client_close(&client);
+    return runs;
+}
+
 json_t *sources_ask(struct sources *sources, json_t *request, int timeout_ms)
 {
     bool stopped;
-    pthread_mutex_lock(&sources->lock);
-    const struct cell_place informant = sources->informant;
-    const bool is_recent = sources->informed_ms && now_ms() - sources->informed_ms < RECENT_MS;
-    pthread_mutex_unlock(&sources->lock);
+    if (!recent_informant(sources).number)
+        json_decref(sources_overview(sources));
+    const struct cell_place informant = recent_informant(sources);
     const struct node_question question = {&informant, request, timeout_ms};
-    struct cell_home *home = is_recent ? cell_home_at(sources->home) : NULL;
+    struct cell_home *home = informant.number ? cell_home_at(sources->home) : NULL;
     json_t *answer = home ? ask_node(sources, home, question, &stopped) : NULL;
     free(home);
     if (!answer)
@@ -113,18 +150,35 @@ json_t *sources_ask(struct sources *sources, json_t *request, int timeout_ms)
     return answer;
 }
 
+/* NULL: it is this machine's node, does not answer, or refuses. */
+static json_t *ask_far_informant(struct sources *sources, const struct cell_home *home,
+                                 const json_t *request, int timeout_ms)
+{
+    bool stopped;
+    const struct cell_place informant = recent_informant(sources);
+    if (!informant.number || informant.number == home->file.node)
+        return NULL;
+    const struct node_question question = {&informant, request, timeout_ms};
+    struct cell_home *demo = demo_home_of(home, &informant);
+    json_auto_t *answer = ask_node(sources, demo ? demo : home, question, &stopped);
+    free(demo);
+    return answer_ok(answer) ? json_incref(answer) : NULL;
+}
+
 json_t *sources_ask_as_owner(struct sources *sources, json_t *request, int timeout_ms)
 {
-    struct client client;
     struct cell_home *home = cell_home_at(sources->home);
     if (!home)
         return refuse_homeless(request);
-    const bool is_near = home->file.node && client_open(&client, home->path);
-    if (is_near)
-        client_close(&client);
-    json_t *answer = cell_ask(home, request, timeout_ms);
-    if (is_near)
-        with_source(answer, home->file.self);
+    const bool is_near = own_node_runs(home);
+    json_t *answer =
+        is_near || !home->file.node ? ask_far_informant(sources, home, request, timeout_ms) : NULL;
+    if (!answer) {
+        answer = cell_ask(home, json_incref(request), timeout_ms);
+        if (is_near)
+            with_source(answer, home->file.self);
+    }
+    json_decref(request);
     free(home);
     return answer;
 }
@@ -186,22 +240,12 @@ struct visit {
     bool is_there;    /* its machine has reacted */
 };
 
-/* A demo's node that is partitioned on request answers only through its home. NULL: no demo. */
-static struct cell_home *demo_home_of(const struct visit *visit)
-{
-    char dir[HOME_PATH_MAX], path[HOME_PATH_MAX + RECORD_NAME_MAX];
-    if (!demo_of_home(visit->home->path, dir) || !record_name_sound(visit->node.name))
-        return NULL;
-    snprintf(path, sizeof path, "%s/%s", dir, visit->node.name);
-    return cell_home_at(path);
-}
-
 static void *visit_node(void *ctx)
 {
     struct visit *visit = ctx;
     json_auto_t *request = cell_request("overview", NULL, NULL);
     const struct node_question question = {&visit->node, request, OVERVIEW_MS};
-    struct cell_home *demo = demo_home_of(visit);
+    struct cell_home *demo = demo_home_of(visit->home, &visit->node);
     json_auto_t *answer =
         ask_node(visit->sources, demo ? demo : visit->home, question, &visit->is_there);
     free(demo);
@@ -300,6 +344,17 @@ static void note_informant(struct sources *sources, const struct cell_place *inf
     pthread_mutex_unlock(&sources->lock);
 }
 
+static void note_stopped_node(json_t *overview, const struct cell_home *home)
+{
+    json_t *row = row_of(overview, home->file.node);
+    if (!home->file.node || json_get_true(row, "answers") || own_node_runs(home))
+        return;
+    if (answer_ok(overview))
+        json_object_set_new(row, "stopped_home", json_name(home->path));
+    else
+        json_object_set_new(overview, "stopped_node", json_string(home->file.self));
+}
+
 json_t *sources_overview(struct sources *sources)
 {
     struct cell_home *home = cell_home_at(sources->home);
@@ -311,6 +366,7 @@ json_t *sources_overview(struct sources *sources)
         overview = best_overview(sources, home, overview);
         json_object_set_new(overview, "any_home", any_home(overview));
     }
+    note_stopped_node(overview, home);
     free(home);
     const struct cell_place informant = place_of(own_row(overview));
     note_informant(sources, &informant);

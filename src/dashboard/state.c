@@ -43,6 +43,11 @@ bool knows_clients(const struct contract *contract)
     return contract->server == SERVER_STATEFUL && !contract_traits(contract)->byzantine;
 }
 
+void count_registry_lost(json_t *volume)
+{
+    json_object_set_new(json_object_get(volume, "registry_quorum"), "unreachable", json_true());
+}
+
 /* A replica that does not serve has old numbers, and no clients. */
 static void show_use(json_t *volume, const struct volume_report *report,
                      const struct contract *contract)
@@ -144,16 +149,28 @@ static struct minority minority_of(const json_t *overview, const struct cell_fac
     return minority_is_possible(&minority, facts) ? minority : (struct minority){};
 }
 
-static const char *headline(enum level level, const struct step *next)
+static bool lacks_registry(const struct diagnosis *diagnosis)
+{
+    EACH_ROW (finding, diagnosis->findings)
+        if ((*finding)->kind->traits & TRAIT_STOPS_REGISTRY)
+            return true;
+    return false;
+}
+
+/* The mounts of an unavailable volume are unknown, so it does not say that programs wait. */
+static const char *headline(enum level level, const struct diagnosis *diagnosis)
 {
     if (level == LEVEL_WAITS)
-        return "Unavailable: programs are blocked";
+        return "Unavailable: a volume cannot serve all requests";
     if (level == LEVEL_WELL)
         return "Healthy";
     if (level == LEVEL_UNKNOWN)
         return "Unknown: most of the cell is unreachable";
-    return next && next->only_waits ? "Available; the cell is repairing itself"
-                                    : "Available, but the cell needs attention";
+    if (lacks_registry(diagnosis))
+        return "Available, but the cell cannot fail over";
+    return diagnosis->next && diagnosis->next->only_waits
+               ? "Available; the cell is repairing itself"
+               : "Available, but the cell needs attention";
 }
 
 /* The cell has at least the given level. */
@@ -164,7 +181,7 @@ static void show_verdict(json_t *state, const struct diagnosis *diagnosis, enum 
     EACH_ROW (finding, diagnosis->findings)
         level = matter_level(*finding) > level ? matter_level(*finding) : level;
     json_object_set_new(state, "level", json_integer(level));
-    json_object_set_new(state, "headline", json_string(headline(level, diagnosis->next)));
+    json_object_set_new(state, "headline", json_string(headline(level, diagnosis)));
     json_object_set_new(state, "matters", matters_of(diagnosis));
     if (weakest && level != LEVEL_WAITS)
         json_object_set_new(state, "survives",
@@ -173,11 +190,22 @@ static void show_verdict(json_t *state, const struct diagnosis *diagnosis, enum 
                                          weakest->name, weakest->tolerance.text));
 }
 
+static void note_registry_loss(json_t *overview)
+{
+    LOCAL_ARENA(arena);
+    const json_t *volumes = json_object_get(overview, "volumes");
+    if (current_node(facts_of(overview, &arena)))
+        return;
+    for (size_t i = 0; i < json_array_size(volumes); i++)
+        count_registry_lost(json_array_get(volumes, i));
+}
+
 json_t *state_of(json_t *overview)
 {
     LOCAL_ARENA(arena);
     if (!answer_ok(overview))
         return overview;
+    note_registry_loss(overview);
     json_t *state = json_deep_copy(overview); /* the facts point into the original */
     json_t *nodes = json_object_get(state, "nodes"), *volumes = json_object_get(state, "volumes");
     struct cell_facts *facts = facts_of(overview, &arena);

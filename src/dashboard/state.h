@@ -9,7 +9,7 @@
 
 #include "core/contract/contract.h"
 
-/* 0: as it should be; 1: works, with less to spare, or soon not; 2: programs wait; 3: not known. */
+/* 0: as it should be; 1: works, with less to spare, or soon not; 2: unavailable; 3: not known. */
 enum level { LEVEL_WELL, LEVEL_LESS, LEVEL_WAITS, LEVEL_UNKNOWN };
 
 /* Of an overview (sources.h), which is consumed: the same with
@@ -21,6 +21,10 @@ enum level { LEVEL_WELL, LEVEL_LESS, LEVEL_WAITS, LEVEL_UNKNOWN };
  *     available, a sentence on the failures that it "survives".
  * A refusal stays as it is. */
 json_t *state_of(json_t *overview);
+
+/* Has a volume's report count the registry as lost. A node does that only after some seconds, in
+ * which the volume cannot fail over either. */
+void count_registry_lost(json_t *volume);
 
 /* Does one replica of such a volume know all of its clients? */
 bool knows_clients(const struct contract *contract);

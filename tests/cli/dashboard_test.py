@@ -111,6 +111,7 @@ class Dashboard(unittest.TestCase):
         text = self.check(state, 2, 'Writes to the volume work wait')
         self.assertIn('changes wait: 1 of 3 replicas', text)
         self.assertNotIn('rescue', text)
+        self.assertEqual(state['headline'], 'Unavailable: a volume cannot serve all requests')
         one, two = volume(serves=False, writes=False), volume('mail')
         del two['serves'], two['writes']
         text = self.check(self.state(volumes=[one, two]), 2, 'The volumes work, mail do not answer')
@@ -208,6 +209,24 @@ class Dashboard(unittest.TestCase):
         text = self.check(self.state(registry={'reachable': False, 'members': [1, 2, 3]}), 1, 'The registry is unreachable')
         self.assertIn('most members of the registry run', text)
         self.assertNotIn('--rescue-registry', text)
+
+    def test_no_tolerance_without_the_registry(self):
+        """In the first seconds of the outage, the volume's report still counts all members."""
+        quorum = {'wanted': 3, 'members': [{'node': i + 1, 'name': name, 'state': 'works'} for i, name in enumerate('abc')]}
+        state = self.state(registry={'reachable': False, 'members': [1, 2, 3]}, volumes=[volume(registry_quorum=quorum)])
+        self.assertEqual(state['headline'], 'Available, but the cell cannot fail over')
+        self.assertIn('survives no further failure', state['survives'])
+        self.assertEqual(state['volumes'][0]['tolerance']['failures'], 0)
+
+    def test_own_node_is_stopped(self):
+        for alive in True, False:
+            state = self.state(node(1, 'a'), node(2, 'b', answers=False, alive=alive, stopped_home='/my home'), node(3, 'c'))
+            self.assertNotRegex(self.check(state, 1, 'b does not answer'), 'Switch on|firewall')
+            self.assertEqual(state['matters'][0]['steps'], [{'text': 'On this machine, to start it:', 'command': "pactfs up '/my home'"}])
+
+    def test_full_volume_can_be_cleaned_or_enlarged(self):
+        state = self.state(volumes=[volume(text='preset = strong\nsize = 64M', size_reached=True, volume_use={'files': 64 << 20})])
+        self.assertEqual([step['command'] for step in state['matters'][0]['steps']], ['pactfs clean work', 'pactfs volume set work size=128M', 'pactfs doctor'])
 
     def test_strange(self):
         """Of a newer version, or refused."""

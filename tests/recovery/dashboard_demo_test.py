@@ -4,15 +4,24 @@
 import contextlib
 import fcntl
 import os
+import pathlib
 import signal
 import subprocess
 
 import harness
 from dashboard_faults import DEMO, VOLUME, Faults
-from harness import site, supervisor
+from harness import site, supervisor, until
 from harness.processes import free_port
 
 NAME = 'n' * 200
+
+
+def etcd_of(home):
+    for process in pathlib.Path('/proc').glob('[0-9]*'):
+        with contextlib.suppress(OSError):
+            if (process / 'comm').read_text() == 'etcd\n' and f'{home}/'.encode() in (process / 'cmdline').read_bytes():
+                return int(process.name)
+    raise AssertionError(f'{home} runs no etcd')
 
 
 class Demo(Faults):
@@ -40,12 +49,16 @@ class Demo(Faults):
     def test_page(self):
         """One demo for all, because it takes the most time."""
         self.partition()
+        self.two_partitions()
+        self.registry_freezes()
         self.many_locks()
         self.lose_nodes_and_dashboard()
         self.dashboard_hangs()
         self.unknown_mounts()
         self.filter_ends()
         self.namesake()
+        self.all_nodes_die()
+        self.empty_cell_of_one_node()
 
     def partition(self):
         self.demo('cut 3')
@@ -53,12 +66,40 @@ class Demo(Faults):
         self.await_text('headline', '^Available')
         self.await_text('document.getElementById("rows")', r'demo\s+–\s+degraded')
         self.assertRegex(self.text('seen'), 'as (alpha|beta) saw it')
+        self.await_text('document.getElementById("inventory-seen")', '^State and tolerated failures as (alpha|beta) saw it at .*; the rest as (alpha|beta) ')
+        self.open_details()
+        self.await_text(DEMO, 'Clients and locks as (alpha|beta) saw it')
+        self.assertNotRegex(self.text(DEMO), '(alpha|beta) does not answer')
         self.shell(*self.offered('matters', 'heal'))
         self.check_events_of_partition('gamma was partitioned')
         self.assertEqual(self.text('events').count('gamma reaches most nodes again'), 1)
         self.demo('cut 2')
         self.await_text('document.querySelector(".matter h3")', '^beta is partitioned')
         self.shell(*self.offered('matters', 'heal'))
+        self.await_health()
+
+    def two_partitions(self):
+        """The questions for the open details now wait for their timeouts, and must not delay the banner."""
+        self.open_details()
+        self.await_text(DEMO, '3 of 3')
+        self.demo('cut 1')
+        self.demo('cut 2')
+        self.page.wait('/^Unavailable/.test(headline.textContent)', seconds=9)
+        self.await_text(f'{DEMO}.querySelector(".copies")', r'alpha (away|.*partitioned)[^]*beta (away|.*partitioned)')
+        self.page.run(f'{DEMO}.querySelector("details").open = false')
+        self.demo('heal')
+        self.await_health()
+
+    def registry_freezes(self):
+        with contextlib.ExitStack() as stack:
+            for node in 'alpha', 'beta':
+                pid = etcd_of(self.home(node))
+                os.kill(pid, signal.SIGSTOP)
+                stack.callback(os.kill, pid, signal.SIGCONT)
+            self.await_text('matters', 'The registry is unreachable')
+            self.assertNotRegex(self.text('document.body'), 'survives 1 more|repairing itself')
+            status = until('status misses the registry', lambda: 'UNREACHABLE' in (text := self.pactfs('gamma', 'status', None)) and text)
+            self.assertNotIn('1 more node failure', status)
         self.await_health()
 
     def many_locks(self):
@@ -124,6 +165,28 @@ class Demo(Faults):
         self.shell('alpha', f'pactfs init {self.top}/namesake --cell demo --listen 127.0.0.1:{free_port()} --no-start')
         self.kill('beta')
         self.assertIn('node 2 runs again', self.shell(*self.offered('matters', 'pactfs up')))
+
+    def all_nodes_die(self):
+        self.await_health()
+        self.make_alpha_primary()
+        self.kill('alpha')
+        self.kill('beta')
+        self.await_text('headline', '^Unavailable')
+        self.open_details()
+        self.await_text(f'{DEMO}.querySelector(".promise")', 'Calls wait: |Unknown: |changes wait, because')
+        self.assertNotRegex(self.text(DEMO), 'no primary answers|(alpha|beta) is (the primary|a backup)')
+        self.kill('gamma')
+        self.await_text('verdict', 'gamma, the node on this machine, is not running')
+        self.shell(*self.offered('verdict', 'pactfs up'))
+        self.await_text('matters', 'alpha, beta do not answer')
+
+    def empty_cell_of_one_node(self):
+        home = f'{self.top}/namesake'
+        self.shell('alpha', f'pactfs up {home}')
+        self.addCleanup(self.shell, 'alpha', f'pactfs web --revoke --home {home}; pactfs down {home} --force')
+        self.enter(self.shell('alpha', f'pactfs web --home {home} --listen 127.0.0.1:0'))
+        self.shell('alpha', self.text('more').partition('To create one: ')[2].replace('NAME', 'first'))
+        self.await_text(VOLUME % 'first', 'Healthy')
 
 
 if __name__ == '__main__':

@@ -111,7 +111,7 @@ class Faults(harness.Case):
         site.write(f'{self.mount}/file', b'while gamma is partitioned')
         self.await_text(DEMO, 'Works with 2 of 3|other side')
         self.await_text('document.querySelector(".matter h3")', title)
-        self.assertNotRegex(self.text('document.body'), r'(?i)programs are blocked|(alpha|beta)\W+(do(es)? not answer|was lost|stopped)|healthy|stands still')
+        self.assertNotRegex(self.text('document.body'), r'(?i)unavailable:|(alpha|beta)\W+(do(es)? not answer|was lost|stopped)|healthy|stands still')
 
     def check_events_of_partition(self, cause):
         self.await_health()
@@ -152,10 +152,12 @@ class Faults(harness.Case):
         self.assertIn('already running', self.shell(node, command))
 
     def locks_need_the_own_node(self):
-        holder = self.enterContext(subprocess.Popen(['flock', f'{self.mount}/held', 'cat'], stdin=subprocess.PIPE))
+        holder = self.enterContext(subprocess.Popen(['flock', f'{self.mount}/held\n\u202e', 'cat'], stdin=subprocess.PIPE))
         self.addCleanup(holder.stdin.close)
         self.kill('gamma')
         self.await_text('matters', 'gamma does not answer')
+        self.assertEqual(self.offered('matters', 'pactfs up'), ('gamma', f'pactfs up {self.home("gamma")}'))
+        self.assertNotIn('Switch on', self.text('matters'))
         self.open_details()
         self.await_text(DEMO, 'gamma is not running')
         for text in self.text(DEMO), self.pactfs('gamma', 'volume locks demo', code=1):
@@ -164,7 +166,7 @@ class Faults(harness.Case):
         self.shell(*self.offered(DEMO, 'pactfs up'))
         self.has_started('gamma')
         self.await_health()
-        self.await_text(f'{DEMO}.querySelector(".usage")', r'/held\s+held\s+alpha')
+        self.await_text(f'{DEMO}.querySelector(".usage")', r'/held\\n\\u\{202e\}\s+held\s+alpha')
 
     def check_nothing_is_claimed(self, headline):
         self.await_text('headline', headline)

@@ -6,7 +6,7 @@ import hashlib
 import json
 
 import harness
-from dashboard_faults import Faults, browser
+from dashboard_faults import DEMO, Faults, browser
 from harness import machines, until
 
 
@@ -52,6 +52,10 @@ class Machines(Faults):
         self.nodes['gamma'].cut()
         self.check_partition_is_first('^gamma seems to be partitioned')
         self.assertRegex(self.text('headline'), '^Unknown')
+        self.open_details()
+        self.await_text(DEMO, 'gamma, which was asked, may be partitioned')
+        self.assertNotRegex(self.text(DEMO), 'missing: (alpha|beta)')
+        self.page.run(f'{DEMO}.querySelector("details").open = false')
         node, command = self.offered('matters', 'pactfs web')
         other_side = browser.Browser(self.inside(node))
         self.addCleanup(other_side.close)
@@ -68,7 +72,7 @@ class Machines(Faults):
         self.nodes['gamma'].cut_from(self.nodes['alpha'])
         self.await_text('matters', 'cannot reach a running node')
         self.await_text('seen', 'as beta saw it')
-        self.assertNotRegex(self.text('document.body'), 'programs are blocked|alpha does not answer\n')
+        self.assertNotRegex(self.text('document.body'), 'Unavailable:|alpha does not answer\n')
         self.nodes['gamma'].rejoin(self.nodes['alpha'])
         self.await_health()
 

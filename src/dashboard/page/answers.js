@@ -17,10 +17,12 @@ const ENDINGS = {
 export const news = new EventTarget();
 const tell = () => news.dispatchEvent(new Event('change'));
 
-async function get(path, timeoutMs) {
+// A browser opens six connections to a server, for all of its tabs. The questions in a lane share one, so that
+// some are always free for the state and the session, which have no lane.
+function get(path, timeoutMs, lane) {
   const headers = {Authorization: `Bearer ${localStorage.getItem('session')}`};
-  const answer = await fetch(path, {headers, signal: AbortSignal.timeout(timeoutMs)});
-  return answer.json();
+  const ask = async () => (await fetch(path, {headers, signal: AbortSignal.timeout(timeoutMs)})).json();
+  return lane && navigator.locks ? navigator.locks.request(lane, ask) : ask();
 }
 
 // The connection to pactfs web. It has its own question, which a slow cell does not delay.
@@ -51,32 +53,35 @@ export const session = {
 export class Answer {
   last = null; // the newest good one, however old
   error = ''; // why the question after it has failed
+  refusal = null; // the answer with that error
   #askedAt = 0; // for `last`: it is at least as new as that
+  #heardAt = 0; // when `last` arrived
   #triedAt = 0; // when the last question ended
   #outdated = false;
   #busy = false;
 
   // `limits`: everyMs, the pause between questions; maxAgeMs; timeoutMs. The first two may be Infinity.
+  // Optional: maxSilenceMs, for which an answer counts after its arrival; lane.
   constructor(path, limits) {
     this.path = path;
     this.limits = limits;
   }
 
   get present() {
-    const isRecent = Date.now() - this.#askedAt <= this.limits.maxAgeMs;
-    return session.state === 'open' && !this.error && !this.#outdated && isRecent ? this.last : null;
+    return session.state === 'open' && !this.error && !this.#outdated && !this.overdue ? this.last : null;
   }
 
   // Is it late, and not only on its way?
   get overdue() {
-    return !!this.last && Date.now() - this.#askedAt > this.limits.maxAgeMs;
+    const {maxAgeMs, maxSilenceMs = Infinity} = this.limits;
+    return !!this.last && (Date.now() - this.#askedAt > maxAgeMs || Date.now() - this.#heardAt > maxSilenceMs);
   }
 
   // The source and the age of `last`.
   get caption() {
     if (!this.last) return '';
-    const age = Date.now() - this.#askedAt, source = this.last.source ? `as ${this.last.source} saw it at` : 'as of';
-    return `${source} ${clock(this.#askedAt, true)}${age >= 5000 ? `, ${lasting(age)} ago` : ''}`;
+    const age = Date.now() - this.#askedAt, source = this.last.source ?? 'an unidentified node';
+    return `as ${source} saw it at ${clock(this.#askedAt, true)}${age >= 5000 ? `, ${lasting(age)} ago` : ''}`;
   }
 
   // Something has happened that `last`, or an answer on its way, may not show.
@@ -95,10 +100,11 @@ export class Answer {
     if (this.#busy || session.state !== 'open' || (this.#triedAt && Date.now() - this.#triedAt < pauseMs)) return;
     const askedAt = this.#triedAt = Date.now();
     this.#busy = true;
-    const answer = await get(this.path, this.limits.timeoutMs).catch(() => ({error: NO_ANSWER}));
+    const answer = await get(this.path, this.limits.timeoutMs, this.limits.lane).catch(() => ({error: NO_ANSWER}));
     this.#busy = false;
     this.error = answer.ok ? '' : answer.error;
-    if (answer.ok) [this.last, this.#askedAt] = [answer, askedAt];
+    this.refusal = answer.ok ? null : answer;
+    if (answer.ok) [this.last, this.#askedAt, this.#heardAt] = [answer, askedAt, Date.now()];
     if (this.#triedAt) [this.#triedAt, this.#outdated] = [Date.now(), false];
     tell();
   }

@@ -10,8 +10,9 @@ import {showNodes} from './nodes.js';
 import {showVolumes} from './volumes.js';
 
 const TICK_MS = 250;
-const SEEN = {everyMs: 750, maxAgeMs: 15000, timeoutMs: 20000};
-const UNSEEN = {...SEEN, everyMs: 15000, maxAgeMs: 150000}; // a browser may wake a hidden tab only once a minute
+// In a partition, an answer takes up to 5.5 s.
+const SEEN = {everyMs: 750, maxSilenceMs: 6500, maxAgeMs: 13000, timeoutMs: 20000};
+const UNSEEN = {...SEEN, everyMs: 15000, maxSilenceMs: Infinity, maxAgeMs: 150000}; // a browser may wake a hidden tab only once a minute
 
 export const state = new Answer('state', SEEN);
 
@@ -27,6 +28,9 @@ function skeleton(old) {
 function doubt() {
   const steps = [{text: 'On the machine of this dashboard:', command: session.commands.doctor}];
   if (session.ending) return session.ending;
+  if (state.refusal?.stopped_node) return {
+    headline: 'The cell does not answer', reason: `${state.refusal.stopped_node}, the node on this machine, is not running, and no other node answers.`,
+    steps: [{text: 'On the machine of this dashboard, to start it:', command: session.commands.up}, ...steps]};
   if (state.error && state.error !== NO_ANSWER) return {headline: 'The cell does not answer', reason: state.error, steps};
   if (state.error || state.overdue) return {headline: 'This page is not up to date', reason: 'It is waiting for an answer.', steps};
   return {headline: 'Asking the cell …', reason: ''};
@@ -40,7 +44,7 @@ function show() {
   write(find('seen'), present || !state.last ? state.caption : `last known ${state.caption}`);
   if (present) showVerdict(present); else showDoubt(doubt());
   showVolumes(shown);
-  showInventory(shown);
+  showInventory(shown, state.caption);
   showNodes(shown);
   showHistory(shown);
 }

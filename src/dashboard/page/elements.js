@@ -2,7 +2,7 @@
 // Makes and updates elements. Whatever comes from the cell is put into the page as text, never as HTML.
 
 const SVG = 'http://www.w3.org/2000/svg';
-const SIGNS = ['healthy', 'degraded', 'programs wait', 'unknown'];
+const SIGNS = ['healthy', 'degraded', 'unavailable', 'unknown'];
 export const UNKNOWN = 3; // the level of state.h
 
 export const find = id => document.getElementById(id);

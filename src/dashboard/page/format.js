@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: MIT
-// Numbers and times in words.
+// Numbers, times and names in words.
 
 export const DASH = '–'; // an unknown value
 export const byName = new Intl.Collator('en', {numeric: true}).compare;
 export const counted = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;
+
+// A name may hold characters that look like a space or like nothing, or that reorder the text.
+export function visible(name) {
+  const escapes = {'\n': '\\n', '\r': '\\r', '\t': '\\t'};
+  return name.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, one => escapes[one] ?? `\\u{${one.codePointAt(0).toString(16)}}`);
+}
 
 export function bytes(n) {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];

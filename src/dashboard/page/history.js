@@ -24,7 +24,7 @@ const HAPPENED = {
 };
 const MARKED = ['lost', 'partitioned', 'primary']; // in the graphs
 
-export const history = new Answer('history', {everyMs: 10000, maxAgeMs: 30000, timeoutMs: 15000});
+export const history = new Answer('history', {everyMs: 10000, maxAgeMs: 30000, timeoutMs: 15000, lane: 'brief'});
 let newest = '', drawn = [];
 
 function makePicture(about) {
@@ -71,7 +71,7 @@ function showPicture(element, about, hour, isPresent) {
 function showEvents(hour) {
   const words = event => `${clock(event.at_ms, true)}  ${HAPPENED[event.what]?.(event) ?? event.what}`;
   keepTexts(find('events'), hour.events.map(words), () => make('li'));
-  const record = `${hour.events_by ?? 'A node'} has recorded ${hour.events.length ? 'these' : 'no'} events`;
+  const record = `${hour.events_by ?? hour.source ?? 'A node'} has recorded ${hour.events.length ? 'these' : 'no'} events`;
   const span = `${hour.events_since_ms ? `from ${clock(hour.events_since_ms, true)}` : 'in the hour before'} ${hour.events_since_ms ? 'to ' : ''}${clock(hour.at_ms, true)}`;
   write(find('record'), `${record} ${span}. ${hour.events_since_ms ? 'Earlier ones' : 'Those before its last start'} are unknown.`);
 }

@@ -7,7 +7,7 @@ import {DASH, byName, bytes, count, counted} from './format.js';
 import {standing} from './volumes.js';
 
 const PAGE_ROWS = 25;
-export const inventory = new Answer('inventory', {everyMs: 10000, maxAgeMs: 150000, timeoutMs: 120000});
+export const inventory = new Answer('inventory', {everyMs: 10000, maxAgeMs: 150000, timeoutMs: 120000, lane: 'inventory'});
 let all = [], firstRow = 0, standings = '', madeOf = [];
 
 const HEALTHS = ['unavailable', 'unknown', 'degraded', 'healthy', 'deleted'];
@@ -97,14 +97,22 @@ function showPage() {
   write(find('found'), `${found}${paged ? `; showing ${count(firstRow + 1)} to ${count(firstRow + page.length)}` : ''}.${doubt}`);
 }
 
-export function showInventory(state) {
-  const now = state.volumes.map(volume => standing(volume) + volume.tolerance?.failures).sort().join();
+// The rows mix two answers, which may come from different nodes.
+function captionOf(state, stateCaption) {
+  if (!inventory.last) return '';
+  if (!inventory.present || state.level === UNKNOWN) return `Names ${inventory.caption}; the rest is unknown`;
+  const which = state.more ? ` of ${counted(state.volumes.length, 'volume')}` : '';
+  return `State and tolerated failures${which} ${stateCaption}; the rest ${inventory.caption}`;
+}
+
+export function showInventory(state, stateCaption) {
+  const now = state.source + state.volumes.map(volume => standing(volume) + volume.tolerance?.failures).sort().join();
   if (now !== standings && !state.more) inventory.hurry();
   standings = now;
   if (!document.hidden || !inventory.last) inventory.poll();
   take(state);
   showPage();
-  write(find('inventory-seen'), inventory.caption);
+  write(find('inventory-seen'), captionOf(state, stateCaption));
 }
 
 function turnTo(row) {

@@ -2,7 +2,7 @@
 // A volume's clients and locks.
 
 import {keep, keepSteps, keepTexts, make, write} from './elements.js';
-import {DASH, count, lasting} from './format.js';
+import {DASH, count, lasting, visible} from './format.js';
 
 const ROWS = 25, LONG = 40;
 
@@ -69,7 +69,7 @@ class List {
     this.more.hidden = found.length <= limit;
     keep(this.table.tBodies[0], found.slice(0, limit).map((cells, i) => ({cells: abridged(cells, found[i - 1]), i})), row => row.i,
       () => make('tr', {}, ...this.heads.map(head => make('td', {'data-title': head}))),
-      (line, row) => row.cells.forEach((cell, i) => write(line.children[i], String(cell ?? DASH))));
+      (line, row) => row.cells.forEach((cell, i) => write(line.children[i], visible(String(cell ?? DASH)))));
     const shown = !this.#rows.length ? this.#empty : !found.length ? 'None matches.' : found.length > limit ? `${limit} of ${count(found.length)}.` : '';
     write(this.rest, `${shown}${this.#omitted ? ` The nodes have left out at least ${count(this.#omitted)} more.` : ''}`);
   }
@@ -95,10 +95,10 @@ export class Usage {
     keepTexts(this.#notes, usage ? notesOf(usage) : why && !command ? [`Clients and locks are unknown: ${why}`] : [], () => make('p'));
     keepSteps(this.#steps, command ? [{text: `Clients and locks are unknown: ${why}:`, command}] : []);
     this.#clients.element.hidden = this.#locks.element.hidden = !usage;
-    if (!usage || usage === this.#shown) return;
+    if (!usage || usage.locks === this.#shown) return;
     const empty = usage.unasked.length ? 'Unknown.' : 'None.';
     this.#clients.take(usage.clients.map(clientCells), usage.omitted_clients, empty);
     this.#locks.take(lockRows(usage.locks), usage.omitted_locks, empty);
-    this.#shown = usage;
+    this.#shown = usage.locks;
   }
 }
