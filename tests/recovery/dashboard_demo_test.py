@@ -80,10 +80,12 @@ class Demo(Faults):
 
     def two_partitions(self):
         """The questions for the open details now wait for their timeouts, and must not delay the banner."""
+        self.make_alpha_primary()
         self.open_details()
         self.await_text(DEMO, '3 of 3')
-        self.demo('cut 1')
         self.demo('cut 2')
+        self.demo('cut 1')
+        self.page.run(f'[...{DEMO}.querySelectorAll("button")].find(button => button.textContent === "Refresh").click()')
         self.page.wait('/^Unavailable/.test(headline.textContent)', seconds=9)
         self.await_text(f'{DEMO}.querySelector(".copies")', r'alpha (away|.*partitioned)[^]*beta (away|.*partitioned)')
         self.page.run(f'{DEMO}.querySelector("details").open = false')
