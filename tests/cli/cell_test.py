@@ -176,7 +176,7 @@ class Cell(volume.Case):
         home = self.cell_home()
         self.refused('mount', 'no/name', self.mount, '--home', home, says=["in the cell 'lab', not in 'no'"])
         self.refused('mount', 'lab/no name', self.mount, '--home', home, says=['not a valid volume name'])
-        self.refused('mount', 'work', '--home', home, says=['pactfs mount --home', ' work DIR'])
+        self.refused('mount', 'work', '--home', home, says=['pactfs mount work DIR --home'])
         self.refused('mount', 'work', self.top, '--home', home, says=['hidden'])
         self.refused('umount', self.mount, '--home', home, code=3, says=['nothing is mounted'])
         self.refused('explain', '--home', home, says=['name a volume'])
