@@ -126,6 +126,14 @@ bool fence_awaits_leases(const struct primary *p, const struct message_flush *fl
            now_ns(p) - as_follower(p)->heard < lease_bounds_of(&p->contract).of_other_history;
 }
 
+void fence_took_record(struct primary *p)
+{
+    if (is_candidate(p) && !p->votes &&
+        log_pos_stamp(oplog_last(p->log)).node != p->group.view.primary &&
+        !MUTANT(fenced_supplies_records))
+        clients_learn_leases(p->clients, (struct lease_news){.kind = LEASES_OF_OTHER_HISTORY});
+}
+
 bool fence_admits_primary(const struct primary *p, uint64_t view)
 {
     return !is_primary(p) && view == p->fence.appointed_in;

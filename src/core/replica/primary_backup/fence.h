@@ -37,6 +37,8 @@
  *        Its clone may have deposed that primary, whose word must then not end the fence.
  *   FC13 A clone may have granted leases in a view of FC3. The replica waits for those, unless the
  *        former primary's word reaches it, and so no clone.
+ *   FC14 A member may answer a FLUSH before it learns that it is fenced. So a candidate that takes
+ *        a record which the view's primary has not written waits for the leases, as in FC9.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_FENCE_H
 #define PACTFS_REPLICA_PRIMARY_FENCE_H
@@ -81,6 +83,8 @@ bool fence_admits_primary(const struct primary *p, uint64_t view);
 bool fence_withholds(const struct primary *p, const struct message_flush *flush);
 /* FC9: is it too early for a view with the sender of this FLUSH or FLUSHED? */
 bool fence_awaits_leases(const struct primary *p, const struct message_flush *flush);
+/* FC14, after a record was appended. */
+void fence_took_record(struct primary *p);
 /* FC1, FC8 */
 bool fence_lets_propose(const struct primary *p, const struct view *view);
 /* FC5. True: the candidate must not propose `next` yet. */

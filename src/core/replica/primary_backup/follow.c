@@ -163,6 +163,7 @@ static void append(struct primary *p, uint32_t from, const struct message *m)
     }
     assert_appended(p, log_pos_claim(m->record.before, m->record.timeline));
     p->status.records_received++;
+    fence_took_record(p);
     if (p->agreement->took)
         p->agreement->took(p);
     durability_followed(p, from, m);
