@@ -148,7 +148,7 @@ class Grammar(volume.Case):
         self.refused('node', 'delte', 'n', says="did you mean 'pactfs node delete'")
         self.refused('cell', 'destroy', says='the verbs are create, ')
         self.refused('snapshots', 'create', 'v', says='pactfs snapshot create VOLUME NAME')
-        self.refused('backup', 'create', 'v', says='pactfs backup create VOLUME TARGET')
+        self.refused('backup', 'create', 'v', says='pactfs backup create v TARGET')
         self.refused('backup', 'delete', 't', says='the verbs are list, ')
         self.refused('node', 'delete', says='pactfs node delete NODE')
         self.assertEqual(self.output('version'), self.output('--version'))
