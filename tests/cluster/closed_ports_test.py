@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """A firewall closes the ports of a registry member: `join` and the other nodes name that node, and its ports."""
+import re
 import socket
 import subprocess
 import unittest
@@ -28,7 +29,8 @@ class ClosedPorts(unittest.TestCase):
         join = self.enterContext(third.popen(mm.BINARY, 'join', code, third.home, '--listen', third.address, '--name', 'c',
                                              stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True))
         self.addCleanup(join.kill)
-        self.assertTrue(any('node c has yet to become a member' in line and 'firewall' in line for line in join.stderr))
+        # Whether its etcd still tries, or has exited too often, depends on how quickly its connections fail.
+        self.assertTrue(any(re.search('node c (has yet to become a|has no registry) member.*firewall closes .* of c', line) for line in join.stderr))
         third.adopt()
         for rule in rules:
             firewall(third, 'del', *rule)

@@ -77,7 +77,7 @@ static const struct {
     [AWAIT_PORTS] = {"ports", true, "node $N runs, but its registry member does not answer at $P",
                      "Open $P in the firewall of $N, or read registry/etcd.log in its home."},
     [AWAIT_ETCD] = {"etcd", true, "node $N has no registry member that works$D",
-                    "Repair etcd on $N."},
+                    "Repair etcd on $N. A new member also exits if a firewall closes $P of $N."},
     [AWAIT_LEARNER] =
         {"learner", true, "node $N has yet to become a member of the registry",
          "Check that no firewall closes $P of $N, and read registry/etcd.log in its home."},
