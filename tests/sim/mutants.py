@@ -329,6 +329,7 @@ BY_HAND = (
     'candidate_holds_primary',
     'outdated_home_stays_alone',
     'fenced_supplies_records',
+    'unconfirmed_supplies_records',
     'flush_outlives_fence',
     'deposed_primary_ends_fence',
     'equal_stamps_match',

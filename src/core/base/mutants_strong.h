@@ -29,6 +29,7 @@
     X(later_stamp_ends_fence, "a diverged replica's later timestamp ends its fence")               \
     X(flush_outlives_fence, "a candidate counts the flushes from before its fence")                \
     X(proposal_outlives_fence, "a primary's proposal from before its fence ends that fence")       \
+    X(unconfirmed_supplies_records, "a clone's original gives its old records to a failover")      \
     X(fenced_supplies_records, "a fenced member's records of an earlier term are committed")       \
     X(replaced_primary_reads_on, "a primary without members does not ask whether it was replaced") \
     X(equal_stamps_match, "a record of another timeline counts as the one with its timestamp")     \

@@ -369,6 +369,9 @@ static void candidate_is_given_records(void **state)
     struct stamp before = last_of(m);
     assert_int_equal(other(m, FS_MKDIR, FS_ROOT_INO, "a"), OK);
     follow(m);
+    struct message heartbeat = {.kind = MESSAGE_HEARTBEAT,
+                                .heartbeat = {.view = m->view, .last = last_of(m)}};
+    manager_give(m, 2, &heartbeat);    /* FC14 */
     manager_pass(m, FAILOVER * 3 / 8); /* the primary is silent, but not suspected yet */
     manager_forget(m);
     struct message flush = {.kind = MESSAGE_FLUSH, .flush.last = before};

@@ -161,6 +161,47 @@ static void fenced_member_gives_no_records_within_a_lease(void **state)
     assert_null(manager_got(m, 2, MESSAGE_FLUSHED));
 }
 
+/* It was the primary and wrote a record. Node 2 leads now, and has not said whether it has that. */
+static struct message depose_after_a_record(struct manager *m)
+{
+    const struct asked change = make_directory();
+    const struct message flush = {.kind = MESSAGE_FLUSH, .flush.last = store_last_stamp(m->store)};
+    assert_int_equal(manager_do(m, &change, NULL), OK);
+    m->alive[2] = false;
+    manager_view(m, m->view.number + 1, 2, BOTH);
+    manager_pass(m, HEARTBEAT);
+    manager_forget(m);
+    return flush;
+}
+
+/* FC14 */
+static void member_gives_records_only_if_the_primary_has_them(void **state)
+{
+    struct manager *m = *state;
+    struct message flush = depose_after_a_record(m);
+    manager_give(m, 2, &flush);
+    assert_null(manager_got(m, 2, MESSAGE_RECORD));
+    assert_int_equal(manager_got(m, 2, MESSAGE_FLUSHED)->err, ERR_FORKED);
+    hear_primary(m, 0, store_last_stamp(m->store));
+    manager_give(m, 2, &flush);
+    assert_non_null(manager_got(m, 2, MESSAGE_RECORD));
+}
+
+/* FC14 */
+static void forgetful_candidate_gets_unconfirmed_records_after_the_leases(void **state)
+{
+    struct manager *m = *state;
+    struct message flush = depose_after_a_record(m);
+    flush.flush.forgot = true;
+    m->away = true; /* or it would form the next view itself */
+    uint64_t waited = 0;
+    for (; !manager_got(m, 2, MESSAGE_RECORD) && waited < 9 * FAILOVER; waited += HEARTBEAT) {
+        manager_pass(m, HEARTBEAT);
+        manager_give(m, 2, &flush);
+    }
+    assert_in_range(waited, FAILOVER / 2, 5 * FAILOVER);
+}
+
 /* FC9. Its clone was the primary, and has granted leases without the last record. */
 static void fenced_candidate_commits_its_records_after_the_leases(void **state)
 {
@@ -532,6 +573,8 @@ int view_change_run(void)
         TEST(equal_view_of_a_clone_is_not_its_own),
         TEST(equal_view_from_a_member_awaits_the_registry),
         TEST(fenced_member_gives_no_records_within_a_lease),
+        TEST(member_gives_records_only_if_the_primary_has_them),
+        TEST(forgetful_candidate_gets_unconfirmed_records_after_the_leases),
         TEST(fenced_candidate_commits_its_records_after_the_leases),
         TEST(candidate_leads_no_view_of_another_process),
         TEST(failure_waits_for_a_record_of_its_term),

@@ -243,7 +243,7 @@ static bool send_missing_records(struct primary *p, uint32_t to, const struct me
     struct record *record;
     if (!window_find(p, theirs, &record))
         return may_continue(p, theirs, oplog_last(p->log));
-    INVARIANT(!record || !p->durability.fenced || flush->forgot); /* FC9 */
+    INVARIANT(!record || fence_vouches_for_log(p) || flush->forgot); /* FC9, FC14 */
     for (; record && !MUTANT(flush_gives_nothing); record = record->next)
         record_send(p, to, record, p->group.view.number);
     return true;
@@ -279,7 +279,7 @@ void candidate_flush(struct primary *p, uint32_t from, const struct message *m)
         send_message(&p->group, from, &refusal);
         return;
     }
-    if (!supports(p, from, m) || fence_awaits_leases(p, &m->flush))
+    if (!supports(p, from, m) || fence_delays_answer(p, &m->flush))
         return;
     /* VC4: it has forgotten what cannot be sent from here, so this replica does not wait for it. */
     if (m->flush.forgot && !p->durability.forgot && !window_find(p, theirs, &next))

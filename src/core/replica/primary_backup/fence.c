@@ -107,11 +107,19 @@ bool fence_excludes(const struct primary *p, const struct message_flush *flush)
            oplog_compare(p->log, flush_position(flush), oplog_last(p->log)) == TIMELINE_FORKED;
 }
 
-/* FC9 */
+/* The view's primary gives no records (candidate.c, VC1). */
+bool fence_vouches_for_log(const struct primary *p)
+{
+    if (p->durability.fenced)
+        return MUTANT(fenced_supplies_records);
+    return p->group.view.primary == p->self || MUTANT(unconfirmed_supplies_records) ||
+           (p->fence.standing.compared && p->fence.confirmed_in == p->group.view.number);
+}
+
+/* FC9, FC14 */
 static bool has_suspect_records(const struct primary *p, const struct message_flush *flush)
 {
-    return p->durability.fenced && log_pos_outranks(oplog_last(p->log), flush_position(flush)) &&
-           !MUTANT(fenced_supplies_records);
+    return !fence_vouches_for_log(p) && log_pos_outranks(oplog_last(p->log), flush_position(flush));
 }
 
 bool fence_withholds(const struct primary *p, const struct message_flush *flush)
@@ -119,19 +127,28 @@ bool fence_withholds(const struct primary *p, const struct message_flush *flush)
     return has_suspect_records(p, flush) && !flush->forgot;
 }
 
+static bool leases_outlast(const struct primary *p, uint64_t last_answer)
+{
+    return now_ns(p) - last_answer < lease_bounds_of(&p->contract).of_other_history;
+}
+
 /* Every lease of this view rests on an answer of this replica or of its clone. */
 bool fence_awaits_leases(const struct primary *p, const struct message_flush *flush)
 {
-    return has_suspect_records(p, flush) &&
-           now_ns(p) - as_follower(p)->heard < lease_bounds_of(&p->contract).of_other_history;
+    return p->durability.fenced && has_suspect_records(p, flush) &&
+           leases_outlast(p, as_follower(p)->heard);
 }
 
-void fence_took_record(struct primary *p)
+/* An unknown clone may still answer the primary. The candidate does not, for as long as it asks. */
+bool fence_delays_answer(struct primary *p, const struct message_flush *flush)
 {
-    if (is_candidate(p) && !p->votes &&
-        log_pos_stamp(oplog_last(p->log)).node != p->group.view.primary &&
-        !MUTANT(fenced_supplies_records))
-        clients_learn_leases(p->clients, (struct lease_news){.kind = LEASES_OF_OTHER_HISTORY});
+    struct fence *fence = &p->fence;
+    if (!fence->asked_first || now_ns(p) - fence->asked_last >= p->timing.suspect)
+        fence->asked_first = now_ns(p);
+    fence->asked_last = now_ns(p);
+    if (p->durability.fenced)
+        return fence_awaits_leases(p, flush);
+    return has_suspect_records(p, flush) && leases_outlast(p, fence->asked_first);
 }
 
 bool fence_admits_primary(const struct primary *p, uint64_t view)

@@ -37,8 +37,9 @@
  *        Its clone may have deposed that primary, whose word must then not end the fence.
  *   FC13 A clone may have granted leases in a view of FC3. The replica waits for those, unless the
  *        former primary's word reaches it, and so no clone.
- *   FC14 A member may answer a FLUSH before it learns that it is fenced. So a candidate that takes
- *        a record which the view's primary has not written waits for the leases, as in FC9.
+ *   FC14 A member may be asked for records before it learns that it is fenced. So FC9 also holds for
+ *        one that cannot vouch for its log: its node has not compared its incarnation yet, or the
+ *        view has changed since a primary's message showed that primary to have the last record.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_FENCE_H
 #define PACTFS_REPLICA_PRIMARY_FENCE_H
@@ -63,6 +64,9 @@ struct fence {
     uint64_t appointed_in;      /* the last view from one of the sources in FC3 */
     uint64_t proposed;          /* the last view that came from its own proposal: FC11 */
     struct log_pos caught_up;   /* its last record when it ceased to be fenced */
+    uint64_t confirmed_in;      /* FC14: the view of that message, or the first since the start */
+    uint64_t asked_first;       /* FC14: the first and the last of the latest series of FLUSHes */
+    uint64_t asked_last;
     char key[REGISTRY_KEY_MAX + 1];
 };
 
@@ -83,8 +87,10 @@ bool fence_admits_primary(const struct primary *p, uint64_t view);
 bool fence_withholds(const struct primary *p, const struct message_flush *flush);
 /* FC9: is it too early for a view with the sender of this FLUSH or FLUSHED? */
 bool fence_awaits_leases(const struct primary *p, const struct message_flush *flush);
-/* FC14, after a record was appended. */
-void fence_took_record(struct primary *p);
+/* FC14: is it too early to answer this FLUSH? To be called for each one. */
+bool fence_delays_answer(struct primary *p, const struct message_flush *flush);
+/* FC14: may the records of this log be given to a candidate without a wait? */
+bool fence_vouches_for_log(const struct primary *p);
 /* FC1, FC8 */
 bool fence_lets_propose(const struct primary *p, const struct view *view);
 /* FC5. True: the candidate must not propose `next` yet. */

@@ -60,6 +60,8 @@ static void learn_commit(struct primary *p, struct stamp committed, struct log_p
         (p->agreement->counts(p) && (p->votes || oplog_equal(p->log, known, oplog_last(p->log)))) ||
         MUTANT(committed_by_diverged);
     const struct log_pos point = is_prefix ? oplog_at(p->log, committed) : LOG_START;
+    if (is_prefix)
+        p->fence.confirmed_in = p->group.view.number; /* FC14 */
     oplog_commit(p->log, point);
     generation_confirm(p, point);
 }
@@ -163,7 +165,6 @@ static void append(struct primary *p, uint32_t from, const struct message *m)
     }
     assert_appended(p, log_pos_claim(m->record.before, m->record.timeline));
     p->status.records_received++;
-    fence_took_record(p);
     if (p->agreement->took)
         p->agreement->took(p);
     durability_followed(p, from, m);

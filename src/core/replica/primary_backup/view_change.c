@@ -78,6 +78,8 @@ static void install(struct primary *p, const struct view *view, uint64_t revisio
         p->proposal.confirmed_at = p->proposal.proposed_at;
     if (own || founds(p, view))
         p->fence.proposed = view->number;
+    if (p->role.kind == ROLE_STARTING)
+        p->fence.confirmed_in = view->number; /* FC14 */
     p->rescued = view->primary == p->self && (p->rescued || rescues);
     p->group.view = *view;
     p->revision = revision;
