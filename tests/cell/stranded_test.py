@@ -39,6 +39,11 @@ class Mirror(cell.Mounting):
             file.flush()
             os.fsync(file.fileno())
 
+    def write_after_loss(self, mount):
+        """A change fails if it is under way when the mount finds the loss, so a new program makes it afterwards."""
+        self.wait_for('the mount shows the rescued state', lambda: os.listdir(mount.where) == ['old'])
+        subprocess.run(['dd', f'of={mount.where}/later', 'conv=fsync', 'status=none'], input=b'later', timeout=cell.PATIENCE_S, check=True)
+
     def strand(self):
         """The backup misses one file; then the primary is gone."""
         mount = self.mount(self.witness)
@@ -68,7 +73,7 @@ class Mirror(cell.Mounting):
         self.pactfs('volume', 'rescue', 'v', '--node', self.witness.name, '--yes', code=1, says=['no complete replica'])
         self.pactfs('volume', 'rescue', 'v', '--yes', says=[f'only on {self.primary.name}, will be lost', 'witness on'])
         self.assertEqual(os.listdir(mount.where), ['old'])
-        self.write(mount, 'later')
+        self.write_after_loss(mount)
         self.assertIs(self.wait_for('all take part', self.all_parts)['witness'], self.witness)
         self.pactfs('scrub', 'v', says=['are the same'])
 
@@ -78,7 +83,7 @@ class Mirror(cell.Mounting):
         self.cause(f'{self.primary.name} is unreachable')
         self.wait_for('the registry takes the rescue', lambda: self.witness.ask(
             'volume-rescue', volume='v', view=self.good(self.witness, 'volume-show', volume='v')['view']['number'])['ok'])
-        self.write(mount, 'later')
+        self.write_after_loss(mount)
         self.primary.start()
         self.wait_for('all take part', self.all_parts)
         self.pactfs('scrub', 'v', says=['are the same'])
