@@ -31,8 +31,9 @@ void explain_operations(struct speaker *s, const struct contract *c)
         "Every machine %smay mount the volume; nothing has to be closed or opened again to be seen "
         "elsewhere.",
         c->replicate == REPLICATE_BYZANTINE ? "with the key of its owner " : "");
-    say(s, "A read or write of more than 1 MiB is several operations. Appends (O_APPEND) of "
-           "several machines do not overwrite each other. Reading does not update access times.");
+    say(s, "A read or write of more than 1 MiB is several operations. A large file is truncated in "
+           "several operations too, from its end. Appends (O_APPEND) of several machines do not "
+           "overwrite each other. Reading does not update access times.");
     say(s, "A memory mapping (mmap) may show other machines' writes only after the file is "
            "reopened or its attributes are read. Stores into the mapping are visible elsewhere "
            "after msync(MS_SYNC), fsync or munmap, or when the kernel writes them back.");
