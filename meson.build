@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 project('pactfs', 'c',
-  version: '0.6.0',
+  version: '0.7.0',
   license: 'MIT',
   meson_version: '>=1.0',
   default_options: ['warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false'])
