@@ -166,7 +166,7 @@ class Cell(Backups):
         self.assertGreaterEqual(len(recipes), 5)
         os.mkdir(self.path('backups'))
         for number, recipe in enumerate(recipes):
-            recipe = recipe.replace('/mnt/backups', f'target{number}').replace('ssh other', 'sh -c')
+            recipe = re.sub(r'/mnt/\w+', f'target{number}', recipe).replace('ssh other', 'sh -c')
             for night in 1, 2:
                 site.write(f'{mount}/file', f'{number} {night}'.encode())
                 node.shell('set -o pipefail\n' + recipe)
