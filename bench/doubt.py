@@ -5,7 +5,7 @@ simulated world (transactions over three volumes of three replicas each, failove
 
   doubt.py [PACTFS] [--runs N]
 
-Prints the rows of the table in docs/reference/benchmarks.md: until the volumes in reach have settled it, the median and the longest.
+Prints a table for bench/report.py: until the volumes in reach have settled it, the median and the longest.
 """
 import argparse
 import os

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: MIT
 """Runs the benchmarks, and rewrites docs/reference/benchmarks.md, its plots and the README's table (make bench). Needs root and an idle machine.
 
-Each section is stored when it is finished. A section that fails or is not chosen keeps its text.
+Each section is stored when it is finished. A section that fails or is not chosen keeps its text. The page gets the sections in
+PUBLISHED; results.md in the working folder gets all.
 """
 import argparse
 import functools
@@ -44,8 +45,8 @@ MEASUREMENTS = (
                 'under eight writers and a\nprogram that asks for a held lock.', f'{MOVE_TEST} tests/cell/migration_test.py Soak.test_pauses',
                 (('Pause | median | worst', r'(longest call) of each move: median (\S+ s), most (\S+ s)'),)),
     Measurement('Transactions', 'Transactions a second of sixteen clients, each of which reads and rewrites ten small files, by the share of files that '
-                'all use.\n\n![Transactions a second against contention](../pictures/contention.svg)',
-                'bench/contention.py --seconds 1 --rounds 1 --svg docs/pictures/contention.svg',
+                'all use.',
+                'bench/contention.py --seconds 1 --rounds 1',
                 (('Shared | `optimistic` | `2pl` | `timestamp`', r'^(\d+ %) +(\d+) +(\d+) +(\d+)'),)),
     Measurement('Blocking in 2PC and 3PC', 'Simulated seconds until the reachable volumes have resolved a transaction whose coordinator died, as median '
                 '(maximum).', 'bench/doubt.py --runs 5'),
@@ -86,7 +87,8 @@ def setting() -> str:
     return (f'Each section is from one run of its part of `make bench`, on one machine: {os.cpu_count()} cores ({processor[0]}), {memory:.0f} GiB of memory, '
             f'Linux {platform.release().split("-")[0]}.\nAll nodes, clients and peers shared these cores and one disk; there was no real network. '
             f'The peers were CephFS {ceph} (`ceph-fuse`), GlusterFS {gluster}, MooseFS {moose} and restic {restic}. Only PactFS encrypted its traffic.\n'
-            'The other scripts in `bench/` measure further workloads; the first lines of each give its method.')
+            '`make bench` saves further results, such as those of other presets, transactions and repair, in `build/bench/results.md`.\n'
+            'The other scripts in `bench/` measure more workloads; the first lines of each give its method.')
 
 
 def section_of(measurement: Measurement, printed: str) -> list[str]:
@@ -110,10 +112,12 @@ def kubernetes(options: argparse.Namespace) -> list[str]:
 
 SECTIONS: dict[str, Callable[[argparse.Namespace], list[str]]] = {
     THROUGHPUT: throughput.beside_peers, DISTANCE: throughput.distant, 'Parallel clients': throughput.parallel,
-    'Large files with ordinary tools': throughput.large_files,
+    'Large files with ordinary tools': throughput.large_files, 'Large files on tmpfs': throughput.large_files_on_tmpfs,
     AGED: throughput.aged, 'A noisy neighbour': throughput.neighbour, 'A large volume and its repair': throughput.large_volume,
     'Throughput of other presets': throughput.presets, 'Repeated work': throughput.repeated,
     **{one.heading: functools.partial(measured, one) for one in MEASUREMENTS}, CLAIMS.heading: kubernetes}
+PUBLISHED = (THROUGHPUT, DISTANCE, 'Parallel clients', 'Large files with ordinary tools', AGED, 'A noisy neighbour', 'Failover latency',
+             'Chunks behind limited links', 'Backups beside restic', 'Watching for changes', CLAIMS.heading)
 
 
 def sections_of(page: Path) -> dict[str, str]:
@@ -122,7 +126,7 @@ def sections_of(page: Path) -> dict[str, str]:
 
 
 def store(page: Path, heading: str, paragraphs: list[str]) -> None:
-    sections = sections_of(page)
+    sections = sections_of(page) if page.exists() else {}
     order, known = list(sections), list(SECTIONS)
     if heading not in order:
         order.insert(min((order.index(later) for later in known[known.index(heading):] if later in order), default=len(order)), heading)
@@ -151,7 +155,10 @@ def main() -> int:
     for heading in dict.fromkeys(heading for some in chosen for heading in some):
         began = time.monotonic()
         try:
-            store(options.into / PAGE, heading, SECTIONS[heading](options))
+            paragraphs = SECTIONS[heading](options)
+            store(options.work / 'results.md', heading, paragraphs)
+            if heading in PUBLISHED:
+                store(options.into / PAGE, heading, paragraphs)
             if heading in HEADLINES:
                 rewrite_readme(options.into)
         except (OSError, subprocess.SubprocessError) as error:

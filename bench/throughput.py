@@ -159,10 +159,9 @@ def beside_peers(options: argparse.Namespace) -> list[str]:
 def distant(options: argparse.Namespace) -> list[str]:
     files, large, _ = options.sizes
     results = measure(options, 'distance', dict.fromkeys(COMPARED, ['bench/distance.py', f'--files={files}', f'--large={large}']), once=True)
-    rows = {f'{step}_{trip}_ms': f'{trip} ms: {label}, ms' for trip in (distance.FAR_MS, distance.NEAR_MS)
-            for step, label in distance.labels(files, large).items()}
-    return ['`bench/distance.py`; one round. Two clients are a round trip of 10 or 1 ms away from the replicas. One writes; the other reads, walks and\n'
-            'changes; the first removes. Both create files in one directory.',
+    rows = {f'{step}_{distance.FAR_MS}_ms': f'{distance.FAR_MS} ms: {label}, ms' for step, label in distance.labels(files, large).items()}
+    return ['`bench/distance.py`; one round. Two clients are a round trip of 10 ms away from the replicas. One writes; the other reads, walks and\n'
+            'changes; the first removes. Both create files in one directory. The script also prints results for 1 ms.',
             table(results, rows, COMPARED)]
 
 
@@ -172,16 +171,23 @@ def parallel(options: argparse.Namespace) -> list[str]:
             table(measure(options, 'parallel', dict.fromkeys(COMPARED, command)), PARALLEL, COMPARED)]
 
 
+def large_files_table(options: argparse.Namespace, name: str, data: Path | None = None) -> str:
+    commands = dict.fromkeys(COMPARED, ['bench/large_files.py', f'--large={2 * options.sizes.large_mib}'])
+    rows = {workload: f'{label}, MB/s' for workload, label in LARGE_FILES.items()}
+    rows |= {f'{workload}_cpu': f'{label}, processor seconds/GB' for workload, label in LARGE_FILES.items()}
+    return table(measure(options, name, commands, data=data), rows, COMPARED)
+
+
 def large_files(options: argparse.Namespace) -> list[str]:
-    large = 2 * options.sizes.large_mib
-    commands = dict.fromkeys(COMPARED, ['bench/large_files.py', f'--large={large}'])
-    rows = {name: f'{label}, MB/s' for name, label in LARGE_FILES.items()}
-    rows |= {f'{name}_cpu': f'{label}, processor seconds/GB' for name, label in LARGE_FILES.items()}
-    return [f'`bench/large_files.py`; {rounds(options)}. Each workload moves {large} MiB, and writes include their `fsync`.\n'
+    return [f'`bench/large_files.py`; {rounds(options)}. Each workload moves {2 * options.sizes.large_mib} MiB, and writes include their `fsync`.\n'
             'The photos have 0.3 to 3 MB. The 16 streams use four mounts. This virtual machine returns free memory to its host, and a page\n'
-            'then costs four times as much at its next use. So the memory for each workload is used once just before it. On the disk:',
-            table(measure(options, 'large', commands), rows, COMPARED), 'On tmpfs, where only the software counts:',
-            table(measure(options, 'large-tmpfs', commands, data=Path('/dev/shm')), rows, COMPARED)]
+            'then costs four times as much at its next use. So the memory for each workload is used once just before it.',
+            large_files_table(options, 'large')]
+
+
+def large_files_on_tmpfs(options: argparse.Namespace) -> list[str]:
+    return [f'`bench/large_files.py` on tmpfs, where only the software counts; {rounds(options)}.',
+            large_files_table(options, 'large-tmpfs', Path('/dev/shm'))]
 
 
 def aged(options: argparse.Namespace) -> list[str]:
