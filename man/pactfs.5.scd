@@ -24,6 +24,7 @@ behind a mount.
 *preset* must be the first key. Without it, the contract of a cell's volume is *strong*. Each key occurs once. Blank lines
 and everything after *#* are ignored, but a file without any key is refused. Case and quotes do not matter. A file may be
 UTF-8 or UTF-16 with a byte-order mark, with any line endings. Durations are whole numbers with a unit: *500ms*, *2s*, *10m*, *1h*, *7d*.
+A size may have two decimals, and is rounded down to whole MiB.
 
 The contract of a local volume is the file *HOME/contract*, which is read at the start. Without that file it is *local*,
 where only *size* can be chosen.
@@ -255,7 +256,8 @@ half of all votes, by default the smallest such number. With 3 votes, writes and
 
 - *cache*: a client answers from its cache of names, attributes and small files, under leases, until another machine changes
   them.
-- *remote*: a client asks a replica each time. *cache* cannot be chosen then.
+- *remote*: a client asks a replica each time. *cache* cannot be chosen then. The exceptions are *edge*, *calendar* and
+  *bft*, whose clients still cache some answers.
 - *whole-file*: as *cache*, and a mount keeps file contents on its disk; see *pactfs mount --cache*. It implies
   *share = session*, unless you choose *transaction* or *immutable*.
 
@@ -275,8 +277,8 @@ half of all votes, by default the smallest such number. With 3 votes, writes and
 
 With *on*, the kernel caches what has not changed for 2s: the contents of files that are opened read-only, and the names, missing
 names and listings of directories. No call that begins after a change sees an older state than it would with *off*; a read that
-overlaps one can mix both versions, or contain zeros. The key needs leases, *share = unix* and *offline = no*; before
-Linux 6.6 fewer names are cached. On *edge* and *calendar* it caches only names and listings.
+overlaps one can mix both versions, and before Linux 6.6 contain zeros. The key needs leases, *share = unix* and
+*offline = no*; before Linux 6.6 fewer names are cached. On *edge* and *calendar* it caches only names and listings.
 New volumes have it on where it is legal; volumes of releases 0.1 and 0.2 have it off.
 
 ## failover
@@ -289,8 +291,8 @@ fifths of this time after it last heard from the others, and a replica that is s
 
 *auto*, or a duration longer than two fifths of *failover* and at most 1m: how long clients keep their caches through a pause. Set
 it, to 30s for example, on a volume that is mostly read. Changes then wait up to 1.25 times as long after the primary is lost, and
-for a client that has failed, as do its locks. A planned handover takes that long, too. The key is legal in *strong*, *vm*,
-*mirror* and *fast-read*, with leases and *offline = no*.
+for a client that has failed, as do its locks. A planned handover takes that long, too. The key is legal in *strong*, *large*,
+*vm*, *mirror* and *fast-read*, with leases and *offline = no*.
 
 ## grace
 
@@ -453,17 +455,18 @@ The sections above describe *primary*. The other schemes differ as follows.
   *cache = write-back*, a write returns at once and is durable after *fsync*, still in total order. With that, or with
   another *order* or *sync*, *read* is *one*, *share* is *unix*, transactions run at the primary, and a machine cannot mount
   the volume until it reaches the others.
-- *gossip*, *bayou*: only *replicas*, *propagate*, *failover*, *snapshots*, *size* and *mount* can be chosen. *failover* is
+- *gossip*, *bayou*: only *replicas*, *cache*, *page-cache*, *propagate*, *failover*, *repair-rate*, *snapshots*, *size* and
+  *mount* can be chosen. *failover* is
   how long a client waits before it asks another replica. Of two concurrent versions of a file, the later keeps the name and the other
   becomes a conflict copy. There are no transactions, versions or quotas. With *bayou*, a majority commits one
   order: the attribute *system.pactfs.state* says whether a file is committed or tentative, and *pactfs mount --committed*
   shows only committed data. In a directory with the attribute *user.pactfs.update* set to *forced*, a majority decides each
   change of a name; with *immediate*, all replicas do; *causal* is the default.
-- *available-optimistic*: only *replicas*, *failover*, *size* and *mount* can be chosen. After a network partition,
+- *available-optimistic*: only *replicas*, *failover*, *repair-rate*, *size* and *mount* can be chosen. After a network partition,
   concurrent versions become conflict copies. A transaction that cannot be serialised with the other side's is undone, with
   those that read from it, and its writes are kept in a directory in the volume's root. A transaction writes at most 1 MiB.
   There are no snapshots, versions or quotas.
-- *byzantine*: only *replicas*, *failover*, *share* (*unix* or *immutable*) and *size* can be chosen. A client accepts an
+- *byzantine*: only *replicas*, *cache*, *failover*, *share* (*unix* or *immutable*) and *size* can be chosen. A client accepts an
   answer that more than two thirds of the replicas give. Using the volume needs the key *tls/owner.key* of the home in
   which it was created, or one that the owner has added with *pactfs key create*. There are no transactions, snapshots, versions, quotas, guests or spare replicas.
 
