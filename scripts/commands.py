@@ -78,15 +78,9 @@ def markdown_short(table: Table) -> list[str]:
     return [', '.join(f"`{verb['names'][0]}`" for verb in table['commands'] if verb['names'][0] in shown) + '.']
 
 
-def markdown_questions(table: Table) -> list[str]:
-    verbs = [(verb['names'][0], verb) for verb in table['commands']]
-    verbs += [(f"{noun['names'][0]} {verb['names'][0]}", verb) for noun in table['nouns'] for verb in noun['verbs'] if not verb['same']]
-    return ['', '| Command | Asks before it |', '|---|---|', *(f"| `{name}` | {verb['asks']} |" for name, verb in verbs if verb['asks']), '']
-
-
 PAGES: dict[str, dict[str, Callable[[Table], list[str]]]] = {
     'man/pactfs.1.scd': {'nouns': scdoc_nouns, 'commands': scdoc_commands},
-    'docs/reference/commands.md': {'short': markdown_short, 'questions': markdown_questions, 'topics': markdown_topics},
+    'docs/reference/commands.md': {'short': markdown_short, 'topics': markdown_topics},
 }
 
 

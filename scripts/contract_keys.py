@@ -3,7 +3,7 @@
 """Writes the parser's table of presets and contract keys into the manual: contract_keys.py PROGRAM [--check].
 
 Each page has marker lines, "begin generated NAME" and "end generated NAME"; the lines between them are replaced. With --check nothing is
-written, and the exit code is 1 if a page is out of date or does not describe a key.
+written, and the exit code is 1 if a page is out of date or pactfs(5) does not describe a key.
 """
 import json
 import re
@@ -13,7 +13,15 @@ from pathlib import Path
 from typing import Any, Callable
 
 TOP = Path(__file__).resolve().parent.parent
-BASE = 'strong'
+MAN_PAGE, REFERENCE = 'man/pactfs.5.scd', 'docs/reference/contract-keys.md'
+# For keys without a section in the reference.
+GUIDES = {'replicate': 'schemes.md', 'share': '../advanced/sharing.md', 'conflict': '../advanced/sharing.md#session-semantics',
+          'replace': '../operate/nodes.md#replica-placement', 'repair-rate': '../operate/nodes.md#limit-the-bandwidth-of-repair',
+          'snapshots': '../operate/snapshots.md#snapshots', 'data': '../operate/capacity.md', 'domain': '../operate/capacity.md#racks',
+          'cold': '../advanced/cold.md', 'cold-after': '../advanced/cold.md', 'mount': '../advanced/naming.md#the-global-name-space',
+          'isolate': '../advanced/transactions.md#choose-the-concurrency-control', 'commit': '../advanced/transactions.md#choose-the-commit-protocol',
+          'guests': '../operate/access.md#publish-a-volume-to-guests', 'offline': '../advanced/offline.md',
+          'order': '../internals/schemes.md#weaker-orders', 'sync': '../internals/schemes.md#weaker-orders'}
 Table = dict[str, list[dict[str, Any]]]
 
 
@@ -30,23 +38,13 @@ def markdown_list(rows: list[list[str]]) -> list[str]:
 
 
 def markdown_keys(table: Table) -> list[str]:
+    targets = GUIDES | {name: f'#{name}' for name in re.findall(r'^### (.*)', (TOP / REFERENCE).read_text(encoding='utf-8'), re.M)}
+
+    def linked(name: str) -> str:
+        return f'[`{name}`]({targets[name]})' if name in targets else f'`{name}`'
+
     return markdown(['key', 'meaning', 'values', '`volume set`'],
-                    [[f"[`{k['name']}`](#{k['name']})", k['meaning'], k['values'].replace('*', '\\*'), k['effect'] if k['changes'] else 'fixed']
-                     for k in table['keys']])
-
-
-def markdown_defaults(table: Table) -> list[str]:
-    """The values of BASE, and how each other preset differs from them."""
-    keys = [k['name'] for k in table['keys']]
-    values = {p['name']: defaults(p) for p in table['presets']}
-    base = values.pop(BASE)
-
-    def row(name: str, own: dict[str, str], known: dict[str, str]) -> list[str]:
-        differing = ', '.join(f'`{key}={own[key]}`' for key in keys if key in own and own[key] != known.get(key))
-        missing = ', '.join(f'`{key}`' for key in keys if key in known and key not in own)
-        return [f'`{name}`', differing + (f'; without {missing}' if missing else '')]
-
-    return markdown_list([row(BASE, base, {}), *(row(name, own, base) for name, own in values.items())])
+                    [[linked(k['name']), k['meaning'], k['values'].replace('*', '\\*'), k['effect'] if k['changes'] else 'fixed'] for k in table['keys']])
 
 
 def scdoc(text: str) -> str:
@@ -69,10 +67,9 @@ def scdoc_keys(table: Table) -> list[str]:
     return lines
 
 
-# For each page: its generated parts, and the line that opens the description of a key.
-PAGES: dict[str, tuple[dict[str, Callable[[Table], list[str]]], str]] = {
-    'docs/reference/contract-keys.md': ({'keys': markdown_keys, 'defaults': markdown_defaults}, '### {}'),
-    'man/pactfs.5.scd': ({'presets': scdoc_presets, 'keys': scdoc_keys}, '## {}'),
+PAGES: dict[str, dict[str, Callable[[Table], list[str]]]] = {
+    REFERENCE: {'keys': markdown_keys},
+    MAN_PAGE: {'presets': scdoc_presets, 'keys': scdoc_keys},
 }
 
 
@@ -85,13 +82,12 @@ def with_part(text: str, name: str, lines: list[str]) -> str:
 
 def main(program: str, check: bool) -> int:
     table = json.loads(subprocess.run([program, 'complete', 'contract-table'], stdout=subprocess.PIPE, check=True).stdout)
-    problems = []
-    for page, (parts, heading) in PAGES.items():
+    described = (TOP / MAN_PAGE).read_text(encoding='utf-8').splitlines()
+    problems = [f"{MAN_PAGE} has no section '## {k['name']}'" for k in table['keys'] if f"## {k['name']}" not in described]
+    for page, parts in PAGES.items():
         old = new = (TOP / page).read_text(encoding='utf-8')
         for name, make in parts.items():
             new = with_part(new, name, make(table))
-        problems += [f"{page} has no section '{heading.format(k['name'])}'" for k in table['keys']
-                     if heading.format(k['name']) not in new.splitlines()]
         if new != old and check:
             problems.append(f'{page} is out of date; run: scripts/contract_keys.py {program}')
         elif new != old:
