@@ -147,10 +147,11 @@ class Operate(site.Case):
         alpha, *_ = self.open_page('contracts', 'alpha', 'beta', 'gamma')
         pathlib.Path(self.path('archive.contract')).write_text('replicas = 2\nsize = 1T\n')
         self.assertIn('linearisable', self.through(alpha, 'pactfs explain'))
-        # Three more commands create this volume.
-        for last, shown in ('pactfs volume rename', 'tmp'), ('pactfs volume create', 'strong'), ('pactfs volume create', 'mirror'):
+        self.through(alpha, 'pactfs volume rename')
+        self.assertIn('tmp', alpha.run('volume', 'list').stdout)
+        for shown in 'strong', 'mirror':  # two more commands create this volume
             alpha.run('volume', 'delete', 'work', '--yes')
-            self.through(alpha, last)
+            self.through(alpha, 'pactfs volume create')
             self.assertIn(shown, alpha.run('volume', 'list').stdout)
 
     def test_monitoring(self):
