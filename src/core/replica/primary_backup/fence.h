@@ -37,9 +37,9 @@
  *        Its clone may have deposed that primary, whose word must then not end the fence.
  *   FC13 A clone may have granted leases in a view of FC3. The replica waits for those, unless the
  *        former primary's word reaches it, and so no clone.
- *   FC14 A member may be asked for records before it learns that it is fenced. So FC9 also holds for
- *        one that cannot vouch for its log: its node has not compared its incarnation yet, or the
- *        view has changed since a primary's message showed that primary to have the last record.
+ *   FC14 A member may be asked for records before it learns that it is fenced. So FC9 also holds
+ *        for one that cannot vouch for its log: its node has not compared its incarnation yet, or
+ *        the view has changed since a primary's message showed that it has the last record.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_FENCE_H
 #define PACTFS_REPLICA_PRIMARY_FENCE_H
