@@ -87,7 +87,7 @@ def setting() -> str:
     return (f'Each section is from one run of its part of `make bench`, on one machine: {os.cpu_count()} cores ({processor[0]}), {memory:.0f} GiB of memory, '
             f'Linux {platform.release().split("-")[0]}.\nAll nodes, clients and peers shared these cores and one disk; there was no real network. '
             f'The peers were CephFS {ceph} (`ceph-fuse`), GlusterFS {gluster}, MooseFS {moose} and restic {restic}. Only PactFS encrypted its traffic.\n'
-            '`make bench` saves further results, such as those of other presets, transactions and repair, in `build/bench/results.md`.\n'
+            '`make bench` saves further results, such as those of other presets, transactions, repair and the comparison on tmpfs, in `build/bench/results.md`.\n'
             'The other scripts in `bench/` measure more workloads; the first lines of each give its method.')
 
 
