@@ -252,8 +252,9 @@ static void play_round(struct story *s, bool both)
     survey(s, &other);
     while (other.count > MOST / 3)
         take_away(&other, 0);
-    journey_wait(j, all_together, "it may be cut off");
+    journey_wait(j, all_together, "it is back");
     sim_advance(j->sim, SECOND);
+    journey_wait(j, all_together, "it may be cut off"); /* the log may be on its way */
     struct side far = other;
     far.machine = &j->machines[0];
     cut_until_alone(j, 0);
