@@ -975,10 +975,12 @@ See _docs/advanced/offline.md_.
 
 	union: the same, but it keeps both sides' lines there.
 
-	A COMMAND gets three files as its last arguments: the named version, the common ancestor (empty if it was not kept) and the conflict copy. It writes the result to standard output.
+	A COMMAND gets three files as its last arguments: the named version, the common ancestor and the conflict copy. It writes the result to standard output.
 
 	*--dry-run*
 		change no file; a COMMAND still runs
+	*--from-empty*
+		if there is no common ancestor, take an empty one
 
 *pactfs conflict forget* _VOLUME_ [_PATTERN_]...
 	Remove conflicts from the list; the files stay. A PATTERN matches file names, or paths from the volume's root.

@@ -26,11 +26,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct bytes rest = {data, size};
     struct text out = {0}, turned = {0};
-    struct merge merge = {.known = true};
+    struct merge merge = {};
     merge.ancestor = next(&rest);
     merge.first = next(&rest);
     merge.second = next(&rest);
-    struct merge other = {merge.ancestor, true, merge.second, merge.first};
+    struct merge other = {merge.ancestor, merge.second, merge.first};
     enum merge_end end = merge_texts(&merge, MERGE_TEXT, &out);
     INVARIANT(merge_texts(&other, MERGE_TEXT, &turned) == end);
     INVARIANT(is(&out, (struct bytes){(const uint8_t *)turned.data, turned.len}));

@@ -80,8 +80,10 @@ static const struct verb conflict_verbs[] = {
      "text: a three-way merge by lines, if no line was changed on both sides.\n"
      "union: the same, but it keeps both sides' lines there.\n"
      "A COMMAND gets three files as its last arguments: the named version, the common ancestor "
-     "(empty if it was not kept) and the conflict copy. It writes the result to standard output.",
-     .flags = FLAGS(FLAG("--dry-run", NULL, "change no file; a COMMAND still runs")),
+     "and the conflict copy. It writes the result to standard output.",
+     .flags =
+         FLAGS(FLAG("--dry-run", NULL, "change no file; a COMMAND still runs"),
+               FLAG("--from-empty", NULL, "if there is no common ancestor, take an empty one")),
      .examples = "pactfs conflict merge work text '*.md' '*.c'\n"
                  "pactfs conflict merge work 'git merge-file -p'",
      .run = command_conflict_merge},

@@ -11,11 +11,15 @@
 #include "core/replica/reconcile/replay.h"
 #include "io/json_name.h"
 
+#define NO_ANCESTOR                                                                               \
+    "the volume has no common ancestor of them, so deleted lines would come back. Merge them by " \
+    "hand, or add --from-empty if both sides created the file"
+
 struct outcome {
     uint32_t merged;
     uint32_t left;
     json_t *merged_paths, *left_paths;
-    bool json, dry;
+    bool json, dry, from_empty;
 };
 
 /* Of errors that are about this file alone; NULL: it is about more. */
@@ -62,7 +66,7 @@ static enum err merge_one(struct conflicts *c, const struct conflict *one, const
     const char *why = NULL;
     enum err err = pair_read(c, one, &pair);
     if (err == OK)
-        why = procedure_run(procedure, &pair, &merged);
+        why = pair.known || o->from_empty ? procedure_run(procedure, &pair, &merged) : NO_ANCESTOR;
     if (err == OK && !why && !o->dry) {
         struct bytes bytes = {(const uint8_t *)text_string(&merged), merged.len};
         err = pair_replace(c, one, &pair, bytes);
@@ -95,7 +99,8 @@ enum err conflicts_merge(struct conflicts *c, const struct arguments *arguments,
 {
     const char *procedure = arguments->words[1];
     struct outcome o = {.json = option_given(arguments, "--json"),
-                        .dry = option_given(arguments, "--dry-run")};
+                        .dry = option_given(arguments, "--dry-run"),
+                        .from_empty = option_given(arguments, "--from-empty")};
     enum err err = OK;
     if (o.json) {
         o.merged_paths = json_array();

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
- * pair.c: the versions of a file that two machines changed. The one from which both began is in
- * the state of the volume that the machine had seen when it was cut off, as long as the volume
- * keeps that, or in an earlier snapshot.
+ * pair.c: the versions of a file that two machines changed. The list names the one from which both
+ * began, or else the state of the volume that the machine had seen when it was cut off. An earlier
+ * snapshot will not do: lines that were added since, and that one side deleted, would come back.
  *
  * What is merged takes the place of both in one transaction, or else as editors save a file, and
  * first looks whether they are what was merged: that may have taken a person an hour.
@@ -43,33 +43,11 @@ static uint64_t new_txn(void)
 
 static void close_state(struct conflicts *c)
 {
-    if (c->state && !(c->state_txn & FS_TXN_SNAPSHOT)) {
+    if (c->state) {
         ask(c, FS_ROLLBACK, 0, c->state_txn);
         errand_do(c->errand);
     }
     c->state = 0;
-}
-
-/* The last snapshot that is not behind the state; 0: there is none. */
-static uint64_t find_snapshot(struct conflicts *c, uint64_t state)
-{
-    uint64_t found = 0, behind = 0;
-    for (bool end = false; !end;) {
-        struct fs_op *op = ask(c, FS_READDIR, FS_SNAPSHOTS_INO, 0);
-        op->offset = behind;
-        op->length = FS_SNAPSHOTS_MAX;
-        if (errand_do(c->errand) != OK)
-            return 0;
-        const struct fs_result *result = errand_result(c->errand);
-        for (uint32_t i = 0; i < result->entry_count; i++) {
-            const struct fs_entry *entry = &result->entries[i];
-            if (entry->attr.ino <= state && entry->attr.ino > found)
-                found = entry->attr.ino;
-            behind = entry->cookie;
-        }
-        end = result->end || !result->entry_count;
-    }
-    return found;
 }
 
 /* False: nobody has it any more. */
@@ -82,12 +60,8 @@ static bool open_state(struct conflicts *c, uint64_t state)
     struct fs_op *op = ask(c, FS_BEGIN, 0, c->state_txn);
     op->flags = FS_BEGIN_AT;
     op->state_time = state;
-    if (errand_do(c->errand) != OK) {
-        uint64_t snapshot = find_snapshot(c, state);
-        if (!snapshot)
-            return false;
-        c->state_txn = FS_TXN_SNAPSHOT | snapshot;
-    }
+    if (errand_do(c->errand) != OK)
+        return false;
     c->state = state;
     return true;
 }
@@ -161,6 +135,8 @@ enum err pair_read(struct conflicts *c, const struct conflict *one, struct pair 
         err = read_file(c, out->beside, 0, &out->texts[MERGED_BESIDE]);
     if (err == OK)
         out->known = read_before(c, one, out);
+    if (!out->known) /* a part may have been read */
+        text_clear(&out->texts[MERGED_BEFORE]);
     return err;
 }
 

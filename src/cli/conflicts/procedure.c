@@ -34,12 +34,9 @@ static const char *merge_lines(enum merge_rule rule, const struct pair *pair, st
     static const char *const why[] = {
         [MERGE_DONE] = NULL,
         [MERGE_CONFLICT] = "both machines changed the same lines",
-        [MERGE_NO_ANCESTOR] =
-            "the volume no longer has their common ancestor; the rule union needs none",
         [MERGE_NO_TEXT] = "it is not text",
     };
     struct merge merge = {.ancestor = bytes_of(&pair->texts[MERGED_BEFORE]),
-                          .known = pair->known,
                           .first = bytes_of(&pair->texts[MERGED_BESIDE]),
                           .second = bytes_of(&pair->texts[MERGED_NAMED])};
     return why[merge_texts(&merge, rule, out)];

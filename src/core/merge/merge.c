@@ -118,15 +118,12 @@ static bool is_text(struct bytes bytes)
 
 enum merge_end merge_texts(const struct merge *merge, enum merge_rule rule, struct text *out)
 {
-    struct bytes texts[SIDES] = {[FIRST] = merge->first, [SECOND] = merge->second};
+    struct bytes texts[SIDES] = {
+        [ANCESTOR] = merge->ancestor, [FIRST] = merge->first, [SECOND] = merge->second};
     struct merging m = {.rule = rule, .out = out};
-    if (merge->known)
-        texts[ANCESTOR] = merge->ancestor;
     for (int side = 0; side < SIDES; side++)
         if (!is_text(texts[side]))
             return MERGE_NO_TEXT;
-    if (!merge->known && rule == MERGE_TEXT)
-        return MERGE_NO_ANCESTOR;
     arena_init(&m.arena);
     lines_read(&m.arena, texts, m.lines, SIDES);
     enum merge_end end = merge_all(&m);

@@ -8,7 +8,6 @@
  *        there once. (Khanna, Kunal and Pierce, "A formal investigation of diff3", 2007.)
  *   MP2  Where both have changed the same lines, each in its way, TEXT gives no result; UNION has
  *        the lines of both, those of `first` before those of `second`, and what they share once.
- *   MP3  UNION needs no ancestor: without one, each line of either side is there.
  */
 #ifndef PACTFS_MERGE_MERGE_H
 #define PACTFS_MERGE_MERGE_H
@@ -22,14 +21,12 @@ enum merge_rule { MERGE_TEXT, MERGE_UNION };
 
 enum merge_end {
     MERGE_DONE,
-    MERGE_CONFLICT,    /* both have changed the same lines */
-    MERGE_NO_ANCESTOR, /* TEXT needs one */
-    MERGE_NO_TEXT,     /* one has a byte 0, or is longer than MERGE_BYTES_MOST */
+    MERGE_CONFLICT, /* both have changed the same lines */
+    MERGE_NO_TEXT,  /* one has a byte 0, or is longer than MERGE_BYTES_MOST */
 };
 
 struct merge {
     struct bytes ancestor; /* from which both began */
-    bool known;            /* false: nobody has it any more */
     struct bytes first, second;
 };
 

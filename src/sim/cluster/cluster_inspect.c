@@ -152,6 +152,7 @@ static bool must_go(struct cluster_node *node, uint64_t ino)
 {
     struct store *store = node->base.store;
     return !absence_holds(node->cluster, ino) &&
+           !traced(store, 0, traced(store, 0, TRACE_NAMED_BY | ino)) &&
            traced(store, traced(store, ino, TRACE_KEPT_FOR), TRACE_CONTEST) != ino;
 }
 

@@ -21,8 +21,8 @@
 /* --- by example --- */
 
 struct example {
-    const char *ancestor, *first, *second; /* ancestor NULL: nobody has it */
-    const char *text, *united;             /* NULL: there is no result */
+    const char *ancestor, *first, *second;
+    const char *text, *united; /* NULL: there is no result */
 };
 
 static const struct example examples[] = {
@@ -35,14 +35,13 @@ static const struct example examples[] = {
     {"a", "a\n1", "a\n2", NULL, "a\n1\n2"},
     {"a\nb\nc", "a\nb\nc\nd", "0\na\nb\nc", "0\na\nb\nc\nd", "0\na\nb\nc\nd"},
     {"a\nb\n", "", "a\nB\n", NULL, "a\nB\n"},
-    {NULL, "a\nx\nc\n", "a\ny\nc\n", NULL, "a\nx\ny\nc\n"},
-    {NULL, "a\n", "", NULL, "a\n"},
+    {"", "a\nx\nc\n", "a\ny\nc\n", NULL, "a\nx\ny\nc\n"},
+    {"", "a\n", "", "a\n", "a\n"},
 };
 
 static void expect(const struct example *e, enum merge_rule rule, const char *wanted)
 {
-    struct merge merge = {.known = e->ancestor != NULL,
-                          .ancestor = bytes_from(e->ancestor ? e->ancestor : ""),
+    struct merge merge = {.ancestor = bytes_from(e->ancestor),
                           .first = bytes_from(e->first),
                           .second = bytes_from(e->second)};
     struct text out = {0};
@@ -67,8 +66,6 @@ static void refuses(void **state)
     struct text out = {0};
     struct merge merge = {.first = {(const uint8_t *)"a\0b", 3}};
     assert_int_equal(merge_texts(&merge, MERGE_UNION, &out), MERGE_NO_TEXT);
-    merge.first = bytes_from("a");
-    assert_int_equal(merge_texts(&merge, MERGE_TEXT, &out), MERGE_NO_ANCESTOR);
     text_free(&out);
 }
 
@@ -156,7 +153,7 @@ static void keeps_both_sides(void **state)
             write_block(&text[2], block, second);
             write_block(&wanted, block, first ? first : second);
         }
-        struct merge merge = {bytes_of(&text[0]), true, bytes_of(&text[1]), bytes_of(&text[2])};
+        struct merge merge = {bytes_of(&text[0]), bytes_of(&text[1]), bytes_of(&text[2])};
         assert_int_equal(merge_texts(&merge, MERGE_TEXT, &out),
                          conflict ? MERGE_CONFLICT : MERGE_DONE);
         assert_string_equal(text_string(&out), conflict ? "" : text_string(&wanted));

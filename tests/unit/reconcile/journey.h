@@ -247,6 +247,7 @@ int run_sets_tests(void); /* how many have failed */
 
 void traces_go(void **state);
 void traces_stay_for_who_is_away(void **state);
+void an_ancestor_stays_as_long_as_its_conflict(void **state);
 void traces_end_with_the_last_machine(void **state);
 void taken_while_traces_go(void **state);
 void away_beyond_the_contract(void **state);

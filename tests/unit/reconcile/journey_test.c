@@ -783,6 +783,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(anything_elsewhere),
         cmocka_unit_test(traces_go),
         cmocka_unit_test(traces_stay_for_who_is_away),
+        cmocka_unit_test(an_ancestor_stays_as_long_as_its_conflict),
         cmocka_unit_test(traces_end_with_the_last_machine),
         cmocka_unit_test(taken_while_traces_go),
         cmocka_unit_test(away_beyond_the_contract),

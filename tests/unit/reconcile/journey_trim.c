@@ -8,6 +8,7 @@
 #include "core/fs/snapshots.h"
 #include "core/replica/reconcile/take.h"
 #include "core/replica/reconcile/travellers.h"
+#include "core/wire/listings.h"
 #include "journey.h"
 
 #define MINUTE (60 * SECOND)
@@ -75,6 +76,68 @@ void traces_stay_for_who_is_away(void **state)
     journey_wait(j, all_together, "it is back");
     assert_int_equal(journey_told(j, &number), 1);
     journey_wait(j, none, "all traces go again");
+    journey_over(j);
+}
+
+/* Of the only conflict. */
+static struct conflict_entry conflict_now(struct journey *j, char name[FS_NAME_MAX + 1])
+{
+    struct request request = {0};
+    const struct fs_op op = {.code = FS_READDIR, .ino = FS_TOLD_INO, .length = 100};
+    struct conflict_entry entry = {0};
+    assert_int_equal(machine_ask(&j->machines[TRAVELLERS], &request, &op), OK);
+    for (uint32_t i = 0; i < request.result.entry_count; i++) {
+        const struct conflict_entry one = conflict_entry_decode(&request.result.entries[i]);
+        if (one.moved)
+            continue;
+        assert_int_equal(entry.ino, 0);
+        entry = one;
+        (void)snprintf(name, FS_NAME_MAX + 1, "%.*s", (int)one.name.len, one.name.data);
+    }
+    request_end(&request);
+    request_free(&request);
+    return entry;
+}
+
+static enum err ask_other(struct journey *j, const struct fs_op *op)
+{
+    struct request request = {0};
+    const enum err err = machine_ask(&j->machines[TRAVELLERS], &request, op);
+    request_end(&request);
+    request_free(&request);
+    return err;
+}
+
+/* The second conflict meets the traces of the first. Its ancestor outlasts all traces. */
+void an_ancestor_stays_as_long_as_its_conflict(void **state)
+{
+    static const char *const texts[] = {"base", "1111", "2222"};
+    struct journey *j = journey_begun(16);
+    struct machine *m = &j->machines[0], *other = &j->machines[TRAVELLERS];
+    char name[FS_NAME_MAX + 1];
+    uint64_t ancestor = 0;
+    (void)state;
+    all_rest(j);
+    machine_put(other, machine_make(other, "note"), 0, texts[0]);
+    for (uint32_t i = 0; i < 2; i++) {
+        const uint64_t note = machine_find(other, "note");
+        sim_advance(j->sim, 5 * SECOND);
+        machine_cut(m, true);
+        machine_put(other, note, 0, "them");
+        machine_put(m, note, 0, texts[i + 1]);
+        machine_cut(m, false);
+        journey_wait(j, all_together, "it is back");
+        if (i)
+            journey_wait(j, none, "all traces go");
+        sim_advance(j->sim, 10 * SECOND);
+        ancestor = conflict_now(j, name).state_time;
+        machine_expect(other, ancestor, texts[i]);
+        const struct fs_op unlink = {
+            .code = FS_UNLINK, .ino = FS_ROOT_INO, .name = bytes_from(name)};
+        assert_int_equal(ask_other(j, &unlink), OK);
+    }
+    sim_advance(j->sim, MINUTE);
+    assert_int_equal(ask_other(j, &(struct fs_op){.code = FS_GETATTR, .ino = ancestor}), ERR_STALE);
     journey_over(j);
 }
 

@@ -57,10 +57,11 @@ struct apart_round {
     uint32_t count, entry_room, number_room;
     uint32_t at; /* which entry comes next */
     struct apart_part part;
-    bool whole;           /* its contents are wanted whole */
-    struct store_pin pin; /* the copy as it is sent */
-    struct arena arena;   /* of the entries */
-    struct arena sending; /* of the batch */
+    bool whole;            /* its contents are wanted whole */
+    struct entry ancestor; /* is sent before it; source 0: none is */
+    struct store_pin pin;  /* the copy as it is sent */
+    struct arena arena;    /* of the entries */
+    struct arena sending;  /* of the batch */
     struct sent batch[BATCH_MOST];
     uint32_t batch_from[BATCH_MOST]; /* which entries */
     uint32_t batch_count, batch_most;

@@ -11,15 +11,18 @@
 #include "core/base/assert.h"
 #include "core/base/mark.h"
 #include "core/client/offline/apart_private.h"
+#include "core/fs/inode.h"
+#include "core/replica/offline/rejoin.h"
 #include "core/store/elsewhere.h"
 
-#define PART_BYTES   (512u << 10) /* of a file, in one change */
-#define BATCH_BYTES  (640u << 10)
-#define FEW          64u                  /* so few changes are left, */
-#define LITTLE       (UINT64_C(1) << 20)  /* and bytes: programs wait until they are there */
-#define AGAIN_NS     UINT64_C(1000000000) /* what the primary cannot take now is sent again */
-#define WINDOW_LEAST 16u
-#define ZEROS        4096u
+#define PART_BYTES    (512u << 10) /* of a file, in one change */
+#define BATCH_BYTES   (640u << 10)
+#define FEW           64u                  /* so few changes are left, */
+#define LITTLE        (UINT64_C(1) << 20)  /* and bytes: programs wait until they are there */
+#define AGAIN_NS      UINT64_C(1000000000) /* what the primary cannot take now is sent again */
+#define WINDOW_LEAST  16u
+#define ANCESTOR_MOST (UINT64_C(1) << 20) /* bytes: a conflict costs at most so much more */
+#define ZEROS         4096u
 
 static void go_on(struct apart_agent *a);
 
@@ -28,6 +31,59 @@ static void end_round(struct apart_agent *a)
     names_search_end(a);
     store_unpin(a->options.store, &a->round.pin);
     a->round.active = false;
+}
+
+/* --- common ancestors: enum apart_ancestor --- */
+
+static bool has_ancestor(struct apart_agent *a, const struct entry *entry, struct stamp point)
+{
+    const struct apart_change *change = &entry->change;
+    struct object_version version;
+    struct inode inode;
+    return !entry->dropped && change->op.code == FS_WRITE && !change->nameless && !change->set &&
+           store_get(a->options.store, key_inode(change->op.ino), point, &version) == OK &&
+           version.present &&
+           inode_decode(&a->round.arena, change->op.ino, version.value, &inode) == OK &&
+           inode.size <= ANCESTOR_MOST;
+}
+
+static void offer_ancestors(struct apart_agent *a)
+{
+    struct apart_round *round = &a->round;
+    struct stamp point;
+    if (!rejoin_point(a->options.store, &point))
+        return;
+    for (uint32_t i = 0; i < round->count; i++)
+        if (has_ancestor(a, &round->entries[i], point))
+            round->entries[i].change.ancestor = ANCESTOR_OFFERED;
+}
+
+static void begin_ancestor(struct apart_round *round)
+{
+    const struct apart_change *change = &round->entries[round->at].change;
+    round->ancestor = (struct entry){.change = {.when = change->when,
+                                                .seen = change->seen,
+                                                .spare = change->spare,
+                                                .ancestor = ANCESTOR_ITSELF,
+                                                .op = {.code = FS_TMPFILE,
+                                                       .ino = FS_ROOT_INO,
+                                                       .new_ino = change_ancestor(change),
+                                                       .mode = FS_REG | 0600,
+                                                       .now = change->op.now}},
+                                     .source = change->op.ino,
+                                     .follows = true};
+}
+
+static void end_ancestor(struct apart_round *round, enum apart_ancestor outcome)
+{
+    round->entries[round->at].change.ancestor = outcome;
+    round->ancestor.source = 0;
+    round->part = (struct apart_part){0};
+}
+
+static const struct entry *entry_to_send(const struct apart_round *round)
+{
+    return round->ancestor.source ? &round->ancestor : &round->entries[round->at];
 }
 
 /* --- rounds --- */
@@ -47,6 +103,7 @@ void return_named(struct apart_agent *a)
 {
     if (!a->stopped && a->state != APART_ALONE) {
         sets_find(a);
+        offer_ancestors(a);
         go_on(a);
     } else if (a->round.active)
         end_round(a);
@@ -90,6 +147,7 @@ static void begin_round(struct apart_agent *a)
     round->batch_bytes = round->batch_below = 0;
     round->batch_most = round->window = BATCH_MOST;
     round->part = (struct apart_part){0};
+    round->ancestor.source = 0;
     round->active = round->syncing = true;
     round->sync.done = synced;
     store_sync(a->options.store, &round->sync);
@@ -176,6 +234,11 @@ static enum err learn_fates(struct apart_agent *a, const struct fs_result *resul
             round->part = (struct apart_part){0};
             round->whole = false;
             sets_bring(a, round->at);
+        } else if (fate == APART_ANCESTOR) {
+            round->at = round->batch_from[i];
+            round->part = (struct apart_part){0};
+            round->whole = false;
+            begin_ancestor(round);
         } else if (fate < APART_FATE_COUNT) {
             a->fates[fate]++;
         }
@@ -189,6 +252,8 @@ static void send_again(struct apart_round *round, uint32_t most)
     round->batch_most = most;
     round->at = round->batch_from[0];
     round->part = (struct apart_part){0};
+    if (round->ancestor.source || round->entries[round->at].change.ancestor == ANCESTOR_SENT)
+        end_ancestor(round, ANCESTOR_OFFERED); /* a part of it may have been in this batch */
 }
 
 /* P6 */
@@ -316,14 +381,15 @@ static void tell_contents(struct apart_change *change, int64_t written)
 static void add_part(struct apart_round *round, const struct fs_result *read)
 {
     struct apart_part *part = &round->part;
-    const struct entry *entry = &round->entries[round->at];
+    const struct entry *entry = entry_to_send(round);
     struct apart_change change = entry->change;
     uint64_t end = part->to < read->attr.size ? part->to : read->attr.size;
     bool more = read->length > 0 && part->from + read->length < end, first = !part->begun;
     struct apart_contents contents = {.size = read->attr.size, .whole = part->whole && first};
-    if (more && first && makes_file(&change.op))
+    const bool repeatable = more || round->ancestor.source; /* so the file is made only once */
+    if (repeatable && first && makes_file(&change.op))
         add(round, &change, false, number_at(round) - 1);
-    if (more || !first)
+    if (repeatable || !first)
         tell_contents(&change, read->attr.mtime);
     change.op.attr.mtime = read->attr.mtime;
     put_pieces(round, read->length, &contents);
@@ -336,7 +402,9 @@ static void add_part(struct apart_round *round, const struct fs_result *read)
     add(round, &change, more || entry->follows, number_at(round));
     part->begun = true;
     part->from += read->length;
-    if (!more)
+    if (!more && round->ancestor.source)
+        end_ancestor(round, ANCESTOR_SENT);
+    else if (!more)
         next_entry(round);
 }
 
@@ -349,15 +417,26 @@ static void add_without(struct apart_round *round)
     next_entry(round);
 }
 
+/* The hoard may lack its contents, or have given up the point while it was read. */
+static bool is_ancestor_lost(const struct apart_agent *a)
+{
+    struct stamp point;
+    return a->round.ancestor.source &&
+           (a->round.read.err != OK || !rejoin_point(a->options.store, &point));
+}
+
 /* False: nothing can be sent now. */
 static bool take_part(struct apart_agent *a)
 {
     struct request *read = &a->round.read;
-    enum err err = read->err;
+    const bool lost = is_ancestor_lost(a);
+    enum err err = lost ? OK : read->err;
     bool gone = err == ERR_STALE || err == ERR_INVAL || err == ERR_ISDIR;
     a->round.reading = false;
     if (a->stopped || a->state == APART_ALONE)
         err = ERR_UNREACHABLE;
+    else if (lost)
+        end_ancestor(&a->round, ANCESTOR_NONE);
     else if (err == OK)
         add_part(&a->round, &read->result);
     else if (gone)
@@ -388,7 +467,7 @@ static void begin_part(struct apart_round *round, const struct fs_op *op)
 static bool read_part(struct apart_agent *a)
 {
     struct apart_round *round = &a->round;
-    const struct entry *entry = &round->entries[round->at];
+    const struct entry *entry = entry_to_send(round);
     if (!round->buffer)
         round->buffer = malloc(PART_BYTES);
     INVARIANT(round->buffer != NULL);
@@ -406,6 +485,8 @@ static bool read_part(struct apart_agent *a)
     round->read.into = round->buffer;
     round->read.done = read_done;
     round->read.ctx = a;
+    if (round->ancestor.source && !rejoin_point(a->options.store, &round->read.at))
+        return true; /* is_ancestor_lost */
     return replica_execute(a->replica, &round->read);
 }
 

@@ -119,16 +119,22 @@ static bool changed_since(void *ctx, const struct object_key *key,
     return true;
 }
 
-static bool can_undo(struct store *store, struct stamp *point)
+bool rejoin_point(struct store *store, struct stamp *point)
 {
     struct object_version version;
-    struct store_walk walk = {
-        .from = {.kind = OBJECT_SESSION}, .at = STAMP_MAX, .most = UINT32_MAX, .gone = true};
     if (store_get(store, point_key(store), STAMP_MAX, &version) != OK || !version.present ||
         !store_readable(store, version.stamp))
         return false;
     *point = version.stamp;
-    return store_walk(store, &walk, changed_since, point) == OK && point->time;
+    return true;
+}
+
+static bool can_undo(struct store *store, struct stamp *point)
+{
+    struct store_walk walk = {
+        .from = {.kind = OBJECT_SESSION}, .at = STAMP_MAX, .most = UINT32_MAX, .gone = true};
+    return rejoin_point(store, point) && store_walk(store, &walk, changed_since, point) == OK &&
+           point->time;
 }
 
 /* --- undoing --- */

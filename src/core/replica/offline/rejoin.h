@@ -38,6 +38,8 @@ struct rejoin;
 
 /* RJ1; when that fails there is none. */
 void rejoin_mark(struct replica *replica);
+/* The stamp at which the point is read. False: there is none. */
+bool rejoin_point(struct store *store, struct stamp *point);
 /* The disk needs the room: there is no point any more. */
 void rejoin_forget(struct replica *replica);
 

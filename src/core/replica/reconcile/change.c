@@ -305,8 +305,17 @@ static size_t size_of(const struct apart_change *change)
     return size;
 }
 
+/* `ancestor` is encoded in the place of op.rdev, where release 0.6 ignores it. */
+static bool has_ancestor(const struct fs_op *op)
+{
+    return op->code == FS_WRITE || op->code == FS_TMPFILE;
+}
+
 struct bytes change_encode(const struct apart_change *change, struct arena *arena)
 {
+    struct fs_op op = change->op;
+    if (has_ancestor(&op))
+        op.rdev = change->ancestor;
     size_t room = size_of(change);
     struct cursor c = cursor_over(arena_alloc(arena, room), room);
     const uint8_t *start = c.at;
@@ -326,7 +335,7 @@ struct bytes change_encode(const struct apart_change *change, struct arena *aren
     put_rights(&c, &change->before);
     put_rights(&c, &change->after);
     put_u64(&c, change->spare);
-    put_op(&c, &change->op);
+    put_op(&c, &op);
     put_text(&c, change->acl);
     put_contents(&c, change->contents);
     if (change->set) {
@@ -392,6 +401,10 @@ enum err change_decode(struct bytes bytes, struct arena *arena, struct apart_cha
     change.after = get_rights(&c);
     change.spare = get_u64(&c);
     get_op(&c, arena, &change.op);
+    if (has_ancestor(&change.op) && change.op.rdev <= ANCESTOR_ITSELF) {
+        change.ancestor = (enum apart_ancestor)change.op.rdev;
+        change.op.rdev = 0;
+    }
     change.acl = get_text(&c, ACL_BYTES_MAX);
     change.contents = get_contents(&c, arena);
     if (flags >> 7 & 1) {

@@ -30,7 +30,8 @@ static void list_as(struct replay *r, uint64_t key, const struct link *link, enu
                     struct stamp other)
 {
     const struct trace told = {.when = r->change->when,
-                               .order = r->change->past ? r->ancestor : r->change->seen,
+                               .order =
+                                   r->change->past || r->ancestor ? r->ancestor : r->change->seen,
                                .ino = link->ino,
                                .dir = link->dir,
                                .name = link->name,
@@ -152,14 +153,31 @@ static enum err stamp_against(struct replay *r, uint64_t ino, uint64_t rival, st
     return err;
 }
 
+/* The traces of an offline client's contest are soon trimmed, so the list has to hold the ancestor.
+ * *ancestor becomes 0 if it is that of an earlier conflict, and has been reclaimed. */
+static enum err hold_ancestor(struct replay *r, uint64_t *ancestor, uint64_t part)
+{
+    struct trace named = trace_here(r);
+    struct inode inode;
+    const enum err err = get_inode(r, *ancestor, &inode);
+    named.ino = part;
+    if (err == OK)
+        keep_trace(r, 0, TRACE_NAMED_BY | *ancestor, &named);
+    else
+        *ancestor = 0;
+    return err == ERR_STALE ? OK : err;
+}
+
 static enum err list_copy(struct replay *r, const struct link *copy, struct stamp other)
 {
     struct trace contest;
     uint64_t ancestor = r->ancestor;
     enum err err = trace_get(r->ws, copy->ino, TRACE_CONTEST, &contest);
+    const uint64_t key = key_of_copy(&(struct link){contest.dir, contest.name, 0}, copy->ino);
+    if (err == OK && contest.ino && !r->change->past)
+        err = hold_ancestor(r, &contest.ino, list_part(key, APART_BESIDE));
     r->ancestor = contest.ino;
-    list_as(r, key_of_copy(&(struct link){contest.dir, contest.name, 0}, copy->ino), copy,
-            APART_BESIDE, other);
+    list_as(r, key, copy, APART_BESIDE, other);
     r->ancestor = ancestor;
     if (r->out->fate == APART_DONE) {
         tell_beside(r, copy, other);
@@ -611,7 +629,8 @@ static enum err settle_contest(struct replay *r, const struct link *name)
         err = add_written(r, name, &members);
     if (err == OK && first)
         err = trace_get(r->ws, number_of(name), TRACE_MEMBER | first, &own);
-    if (err == OK && first && !same_bytes(own.name, name->name))
+    const bool new_ancestor = r->ancestor && !r->change->past; /* it may have an earlier one */
+    if (err == OK && first && (!same_bytes(own.name, name->name) || new_ancestor))
         err = join(r, name, &holder.link);
     for (uint32_t i = 0; err == OK && i < members.count; i++)
         if (members.traces[i].ino != first)

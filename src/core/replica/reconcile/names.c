@@ -109,6 +109,11 @@ enum err replay_make_nameless(struct replay *r)
         err = act_quietly(r, &op);
     if (err == OK && r->change->contents)
         err = write_contents(r, op.new_ino, r->change->contents);
+    if (err == OK && r->change->ancestor == ANCESTOR_ITSELF) {
+        /* Its change may come much later, and apart_awaits keeps it until then. */
+        const struct trace gone = trace_here(r);
+        trace_put(r->ws, op.new_ino, TRACE_GONE, &gone);
+    }
     return err;
 }
 

@@ -18,6 +18,7 @@ const char *apart_fate_text(enum apart_fate fate)
         [APART_WHOLE] = "the whole contents are needed",
         [APART_ASIDE] = "the machine was away for too long: what it wrote is in this directory",
         [APART_SET] = "the whole set of files is needed",
+        [APART_ANCESTOR] = "the common ancestor is needed",
         [APART_LATE] = "the machine was away for too long, so this was not done",
         [APART_UNDONE] = "the transaction did not fit in with what others had done meanwhile, and "
                          "is undone",

@@ -87,6 +87,15 @@ struct apart_versions {
     uint64_t companions[APART_COMPANIONS]; /* of the set: see set_companion; 0: none, or empty */
 };
 
+/* Only an offline client has the file as it was before both sides changed it. It sends that on
+ * request, as a file without a name that has the number change_ancestor. */
+enum apart_ancestor {
+    ANCESTOR_NONE,
+    ANCESTOR_OFFERED, /* a conflict is answered with APART_ANCESTOR */
+    ANCESTOR_SENT,    /* completely, before this change */
+    ANCESTOR_ITSELF,  /* this change makes that file */
+};
+
 /* One change, as its author made it: an operation of the file service that worked. `op.now` is
  * when. For FS_WRITE `contents` say what the file is to hold; ino2 and name2 may be a name of it.
  */
@@ -121,7 +130,13 @@ struct apart_change {
     bool last;     /* and this is the last of it */
     uint64_t spare; /* two numbers for inodes, from here on: never used, of the author's own */
     const struct apart_versions *versions; /* or NULL */
+    enum apart_ancestor ancestor;          /* WRITE, TMPFILE */
 };
+
+static inline uint64_t change_ancestor(const struct apart_change *change)
+{
+    return change->spare + 2;
+}
 
 enum apart_fate {
     APART_DONE,      /* as its author did it */
@@ -141,6 +156,7 @@ enum apart_fate {
     APART_COMBINED,    /* permissions are neither side's: AV5 of versions.h */
     APART_QUARANTINED, /* a state transfer could not take it: SV7 of gossip/rebuild/salvage.h */
     APART_OUTLIVES,    /* nor the removal or rewrite of it: SV13 */
+    APART_ANCESTOR,    /* nothing was done: the change is to come after its ancestor */
     APART_FATE_COUNT
 };
 

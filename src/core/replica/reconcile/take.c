@@ -209,7 +209,7 @@ static void note_machine(const struct apart *apart, const struct batch *batch,
 /* It was not taken: more is wanted of it. */
 static bool is_asked(enum apart_fate fate)
 {
-    return fate == APART_WHOLE || fate == APART_SET;
+    return fate == APART_WHOLE || fate == APART_SET || fate == APART_ANCESTOR;
 }
 
 enum err take_changes(const struct apart *apart, const struct fs_op *op, struct fs_result *result)
@@ -406,6 +406,39 @@ static enum err is_awaited(const struct apart *apart, uint64_t ino, bool *yes)
     return err;
 }
 
+/* Is the conflict still listed, and its copy in place? */
+static enum err is_unresolved(const struct apart *apart, uint64_t part, uint64_t ancestor,
+                              bool *yes)
+{
+    struct fs_result found = {0};
+    struct trace told;
+    enum err err = trace_get(apart->ws, 0, part, &told);
+    if (err != OK || told.order != ancestor)
+        return err;
+    const struct fs_op op = {
+        .code = FS_LOOKUP, .ino = told.dir, .name = told.name, .cred.checked = true};
+    err = fs_apply(apart->ws, apart->volume, &op, &found);
+    *yes = err == OK && found.attr.ino == told.ino;
+    return err == ERR_NOENT || err == ERR_STALE ? OK : err;
+}
+
+/* An inode without a name stays for machines that may return, or as a common ancestor. */
+static enum err keep_or_release(const struct apart *apart, const struct fs_op *op, bool *kept)
+{
+    const uint64_t part = TRACE_NAMED_BY | op->ino;
+    struct trace named = {0};
+    bool unresolved = false, awaited = false;
+    enum err err = apart->cause.time ? OK : trace_get(apart->ws, 0, part, &named);
+    if (err == OK && trace_is(&named))
+        err = is_unresolved(apart, named.ino, op->ino, &unresolved);
+    if (err == OK && !unresolved && !apart->quiet)
+        err = is_awaited(apart, op->ino, &awaited);
+    *kept = unresolved || awaited;
+    if (err == OK && !*kept && trace_is(&named))
+        ws_delete(apart->ws, trace_key(0, part));
+    return err;
+}
+
 /* FS_SEEK_VERSION */
 static enum err tell_version(const struct apart *apart, const struct fs_op *op,
                              struct fs_result *result)
@@ -445,20 +478,21 @@ enum err apart_apply(const struct apart *apart, const struct fs_op *op, struct f
         return forget(apart, op, result);
     if (op->code == FS_SEEK && op->flags == FS_SEEK_VERSION)
         return tell_version(apart, op, result);
-    bool awaited = false;
-    enum err err =
-        op->code == FS_RECLAIM && !apart->quiet ? is_awaited(apart, op->ino, &awaited) : OK;
+    const uint64_t mark = ws_mark(apart->ws);
+    bool kept = false;
+    enum err err = op->code == FS_RECLAIM ? keep_or_release(apart, op, &kept) : OK;
     *result = (struct fs_result){0};
-    if (err != OK || awaited)
+    if (err != OK || kept)
         return err;
     struct fs_op known = *op;
-    uint64_t mark = ws_mark(apart->ws);
     err = fs_apply(apart->ws, apart->volume, &known, result);
     for (uint32_t i = 0; err == ERR_STALE && i < 16; i++) {
         err = find_again(apart, &known);
         if (err == OK)
             err = fs_apply(apart->ws, apart->volume, &known, result);
     }
+    if (err != OK && op->code == FS_RECLAIM)
+        ws_rollback(apart->ws, mark);
     if (err != OK || !apart->ws->writes || apart->quiet)
         return err;
     if (fs_settles(op->code))

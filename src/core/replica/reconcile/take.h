@@ -44,8 +44,8 @@ enum err batch_decode(struct bytes bytes, struct arena *arena, struct batch *out
 
 /* As fs_apply. An empty batch gives the machine its number. result.value: what became of those
  * in this batch, a byte for each, enum apart_fate: NOTHING for what was taken before. The last may
- * be APART_WHOLE, or APART_SET: it was not taken, and
- * is wanted whole, from its first part on. INVAL: they are no changes; EXIST: another machine has
+ * be APART_WHOLE, APART_SET or APART_ANCESTOR: it was not taken, and
+ * is wanted again, from its first part on. INVAL: they are no changes; EXIST: another machine has
  * the number, or another copy of the same copy has been used. LIMIT: the batch is too much
  * work for one turn of the loop; nothing was taken, and fewer changes may be sent. */
 enum err take_changes(const struct apart *apart, const struct fs_op *op, struct fs_result *result);

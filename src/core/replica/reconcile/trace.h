@@ -72,7 +72,9 @@ enum trace_part {
 #define TRACE_MACHINE (UINT64_C(1) << 60) /* + a machine: travellers.h */
 /* + a hash: a change of which somebody should know; its author had seen everything up to `order` */
 #define TRACE_TOLD (UINT64_C(1) << 61)
-#define TRACE_NODE (UINT64_C(6) << 60) /* + a node whose replica makes updates: its `name` */
+/* + an offline client's common ancestor: `ino` is the part of the TRACE_TOLD that names it */
+#define TRACE_NAMED_BY (UINT64_C(3) << 60)
+#define TRACE_NODE     (UINT64_C(6) << 60) /* + a node whose replica makes updates: its `name` */
 
 enum trace_left {
     LEFT_REMOVED = 1,

@@ -59,12 +59,37 @@ enum err apart_repeat(const struct apart *apart, const struct apart_change *chan
     return err;
 }
 
-/* An offline client's ancestor is in the old versions of the volume. */
+/* An offline client sends the ancestor. Whoever may read the file `ino` may read that too. */
+static enum err adopt_ancestor(struct replay *r, uint64_t ino)
+{
+    struct inode ancestor = {0}, file = {0};
+    if (r->change->ancestor == ANCESTOR_OFFERED) {
+        tell_fate(r, APART_ANCESTOR, STAMP_ZERO);
+        return ERR_AGAIN;
+    }
+    if (r->change->ancestor != ANCESTOR_SENT)
+        return OK;
+    enum err err = get_inode(r, change_ancestor(r->change), &ancestor);
+    if (err == OK)
+        err = get_inode(r, ino, &file);
+    if (err != OK || ancestor.nlink || !inode_is_file(&ancestor) || !inode_is_file(&file))
+        return err == ERR_STALE ? OK : err;
+    ancestor.uid = file.uid;
+    ancestor.gid = file.gid;
+    ancestor.mode = file.mode & ~(FS_SUID | FS_SGID);
+    ancestor.acl_access = file.acl_access;
+    inode_put(&r->call, &ancestor);
+    r->ancestor = ancestor.ino;
+    return OK;
+}
+
 enum err version_keep_ancestor(struct replay *r, uint64_t ino)
 {
     struct trace kept;
-    if (!r->apart->task || r->change->set)
+    if (r->change->set)
         return OK;
+    if (!r->apart->task)
+        return adopt_ancestor(r, ino);
     enum err err = trace_get(r->ws, ino, TRACE_ANCESTOR, &kept);
     if (err != OK)
         return err;
@@ -317,10 +342,10 @@ enum err version_prepare(struct replay *r, uint64_t *ino, bool appends)
     if (!seen(r, &theirs))
         task.rival = theirs.other;
     if (task.barred || (!seen(r, &theirs) && !MUTANT(apart_loses_version))) {
-        if (!r->change->past)
-            err = branch_from_contents(r, &task, &inode, ino);
-        else if ((err = version_keep_ancestor(r, *ino)) == OK)
-            err = version_ask(r, &task);
+        err = version_keep_ancestor(r, *ino);
+        if (err == OK)
+            err = r->change->past ? version_ask(r, &task)
+                                  : branch_from_contents(r, &task, &inode, ino);
         inode.nlink = 0;
     }
     if (err != OK || inode.nlink > 0)
