@@ -19,7 +19,7 @@
 #include "core/contract/pages.h"
 #include "core/fs/inode.h"
 #include "core/replica/manager.h"
-#include "core/replica/pbft/charter.h"
+#include "core/replica/pbft/letter.h"
 #include "sim/mount/journal.h"
 #include "sim/network.h"
 #include "sim/signer.h"
@@ -504,6 +504,26 @@ static void a_removed_file_stays_while_it_is_open(void **state)
     assert_int_equal(call(ann, (struct fs_op){.code = FS_GETATTR, .ino = ann->open}), OK);
 }
 
+/* It lies behind a page of others, and at first under the remover's write lease. */
+static void a_file_that_another_client_removes_stays_while_it_is_open(void **state)
+{
+    (void)state;
+    take_lease();
+    for (uint32_t i = 0; i < ORPHANS_PAGE; i++) {
+        assert_int_equal(named(ann, FS_MKNOD, w.dir, "closed"), OK);
+        assert_int_equal(named(ann, FS_UNLINK, w.dir, "closed"), OK);
+    }
+    const struct fs_op getattr = {.code = FS_GETATTR, .ino = leave_unsent()};
+    assert_int_equal(call(bob, getattr), OK);
+    bob->open = getattr.ino;
+    assert_int_equal(named(ann, FS_UNLINK, w.dir, "unsent"), OK);
+    sim_advance(w.sim, 200 * SECOND);
+    assert_int_equal(call(bob, getattr), OK);
+    bob->open = 0;
+    sim_advance(w.sim, 100 * SECOND);
+    assert_int_equal(call(bob, getattr), ERR_STALE);
+}
+
 /* The texts of release 0.5 lack the line, and its parser takes it for a comment. */
 static void only_new_volumes_write_back(void **state)
 {
@@ -537,6 +557,7 @@ int main(int argc, char **argv)
         TEST(so_does_the_next_mount_with_another_key),
         TEST(a_client_that_ends_returns_its_lease),
         TEST(a_removed_file_stays_while_it_is_open),
+        TEST(a_file_that_another_client_removes_stays_while_it_is_open),
         TEST(only_new_volumes_write_back),
     };
     if (!mutant_options(argc, argv))

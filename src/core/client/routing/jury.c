@@ -22,12 +22,14 @@
 #define OWN_RENEW (JURY_SLOTS + 2)
 #define OWN_LEASE (JURY_SLOTS + 3)
 #define QUESTIONS (JURY_SLOTS + 4)
-#define RENEW_NS  UINT64_C(5000000000) /* between two renewals of locks, */
-#define KEPT_NS   (6 * RENEW_NS)       /* and so long after one they are said to be renewed */
-#define CLOCK_US  (LETTER_AHEAD / 2)   /* by so much a clock may be wrong */
-#define GRANTS    16u                  /* waits of which somebody says that they are over */
-#define TOUCH_NS  UINT64_C(20000000000)
-#define REMOVED   256u /* files that are removed and still open here */
+#define RENEW_NS  UINT64_C(5000000000)  /* between two renewals of locks, */
+#define KEPT_NS   (6 * RENEW_NS)        /* and so long after one they are said to be renewed */
+#define CLOCK_US  (LETTER_AHEAD / 2)    /* by so much a clock may be wrong */
+#define GRANTS    16u                   /* waits of which somebody says that they are over */
+#define SWEEP_NS  UINT64_C(15000000000) /* between two sweeps: J12 */
+#define EVICT_NS  UINT64_C(500000000)   /* for the kernel to forget what it has only cached */
+#define REMOVED   256u                  /* own removals, which stand in for a listing that fails */
+STATIC_ASSERT(REMOVED <= ORPHANS_PAGE && 4 * SWEEP_NS <= ORPHAN_NS, "J12");
 STATIC_ASSERT(QUESTIONS <= LETTER_SLOTS,
               "each question has a slot of the client's at the replicas");
 STATIC_ASSERT(JURY_SLOTS == HOLDER_SLOTS, "a request may wait in the holder");
@@ -83,6 +85,15 @@ struct grant {
     uint32_t members; /* bits: who says so */
 };
 
+/* J12. It has at most one question under way, in OWN_TOUCH. */
+struct sweep {
+    enum { SWEEP_LISTS, SWEEP_EVICTS, SWEEP_TOUCHES } step; /* the next */
+    uint64_t due_ns;
+    uint64_t from; /* the next page; 0: the first, or there is no other */
+    uint64_t inos[ORPHANS_PAGE];
+    uint32_t count;
+};
+
 struct jury {
     struct net net; /* first: what the agent sees */
     struct jury_options options;
@@ -109,7 +120,7 @@ struct jury {
     struct message opened, renewed;
     uint64_t removed[REMOVED];
     uint32_t removed_count;
-    uint64_t touch_ns;
+    struct sweep sweep;
     uint64_t large_ns; /* how long the last large change took */
     bool answered;     /* the replicas have seen a signed letter of this process */
     struct quorum_cache cache;
@@ -150,7 +161,7 @@ static void record(const struct jury *jury)
     struct jury_note note = {.session = letter_session(jury->pass.key),
                              .era = jury->era,
                              .kept_ns = jury->kept_ns,
-                             .touch_ns = jury->touch_ns,
+                             .touch_ns = jury->sweep.due_ns,
                              .clock_us = jury->clock_us,
                              .holds = jury->holds,
                              .locks_lost = jury->locks_lost,
@@ -179,7 +190,8 @@ void jury_resume(struct jury *jury, struct bytes stored)
         return;
     jury->era = note.era;
     jury->kept_ns = note.kept_ns;
-    jury->touch_ns = note.touch_ns;
+    if (note.touch_ns && note.touch_ns < jury->sweep.due_ns)
+        jury->sweep.due_ns = note.touch_ns;
     jury->clock_us = note.clock_us;
     jury->holds = note.holds != 0;
     jury->locks_lost = note.locks_lost != 0;
@@ -457,11 +469,16 @@ static void tell_waiting(struct jury *jury)
 
 /* --- removed files that are open here --- */
 
+/* Leaves those that the kernel knows, and makes it forget the ones that are not in use. */
+static uint32_t keep_known(const struct jury *jury, uint64_t *inos, uint32_t count)
+{
+    return jury->options.holds && count ? jury->options.holds(jury->options.ctx, inos, count)
+                                        : count;
+}
+
 static void forget_closed(struct jury *jury)
 {
-    if (jury->options.holds)
-        jury->removed_count =
-            jury->options.holds(jury->options.ctx, jury->removed, jury->removed_count);
+    jury->removed_count = keep_known(jury, jury->removed, jury->removed_count);
 }
 
 static void note_orphan(void *ctx, uint64_t ino)
@@ -472,9 +489,6 @@ static void note_orphan(void *ctx, uint64_t ino)
     if (jury->removed_count == REMOVED)
         return;
     jury->removed[jury->removed_count++] = ino;
-    if (!jury->touch_ns)
-        jury->touch_ns = now_ns(jury) + TOUCH_NS;
-    wake(jury, jury->touch_ns);
 }
 
 static void note_removed(struct jury *jury, const struct fs_attr *attr)
@@ -493,21 +507,71 @@ static void note_result(struct jury *jury, const struct fs_op *op, const struct 
         note_removed(jury, &m->reply.result.attr2);
 }
 
-/* One after another; the replicas keep each for three times as long. */
-static void touch(struct jury *jury)
+static void sweep_after(struct jury *jury, uint64_t ns)
 {
+    jury->sweep.due_ns = now_ns(jury) + ns;
+    wake(jury, jury->sweep.due_ns);
+}
+
+/* `page` NULL: the replicas give no listing. */
+static void sweep_listed(struct jury *jury, const struct bytes *page)
+{
+    struct sweep *s = &jury->sweep;
+    struct cursor c = page ? cursor_over(page->data, page->len) : (struct cursor){};
     forget_closed(jury);
-    if (jury->removed_count) {
-        uint64_t first = jury->removed[0];
-        struct fs_op op = {.code = FS_SETATTR, .ino = first, .set = FS_SET_ATIME_NOW};
-        op.cred.checked = true;
-        memmove(jury->removed, jury->removed + 1, --jury->removed_count * sizeof first);
-        jury->removed[jury->removed_count++] = first;
-        ask_own(jury, OWN_TOUCH, &op, jury->era);
+    s->count = page ? 0 : jury->removed_count;
+    memcpy(s->inos, jury->removed, s->count * sizeof *s->inos);
+    while (s->count < ORPHANS_PAGE && cursor_left(&c) >= sizeof *s->inos)
+        s->inos[s->count++] = get_u64(&c);
+    s->from = s->count == ORPHANS_PAGE ? s->inos[s->count - 1] + 1 : 0;
+    s->count = keep_known(jury, s->inos, s->count);
+    s->step = SWEEP_EVICTS;
+    sweep_after(jury, s->count ? EVICT_NS : 0);
+}
+
+/* A touch that fails, as when it recalls a write lease, is repeated in the next sweep. */
+static void sweep_answered(struct jury *jury, const struct fs_op *op, const struct message *reply)
+{
+    if (letter_lists_orphans(op))
+        sweep_listed(jury, reply->err == OK ? &reply->reply.result.value : NULL);
+    else
+        sweep_after(jury, 0);
+}
+
+static void sweep(struct jury *jury)
+{
+    struct sweep *s = &jury->sweep;
+    const struct fs_op list = {.code = FS_READDIR, .ino = ORPHANS_INO, .offset = s->from};
+    struct fs_op touch = {.code = FS_SETATTR, .set = FS_SET_ATIME_NOW, .cred.checked = true};
+    INVARIANT(!jury->questions[OWN_TOUCH].busy);
+    switch (s->step) {
+    case SWEEP_LISTS:
+        if (jury->options.holds)
+            ask_own(jury, OWN_TOUCH, &list, jury->era);
+        else
+            sweep_listed(jury, NULL);
+        break;
+    case SWEEP_EVICTS:
+        s->count = keep_known(jury, s->inos, s->count);
+        s->step = SWEEP_TOUCHES;
+        [[fallthrough]];
+    case SWEEP_TOUCHES:
+        if (s->count) {
+            touch.ino = s->inos[--s->count];
+            ask_own(jury, OWN_TOUCH, &touch, jury->era);
+        } else {
+            s->step = SWEEP_LISTS;
+            sweep_after(jury, s->from ? 0 : SWEEP_NS);
+        }
+        break;
     }
-    jury->touch_ns = jury->removed_count ? now_ns(jury) + TOUCH_NS / jury->removed_count : 0;
-    if (jury->touch_ns)
-        wake(jury, jury->touch_ns);
+}
+
+/* Replicas of two releases never agree on a listing, and the own removals must not wait for it. */
+static bool is_listing_in_vain(const struct jury *jury, const struct question *q)
+{
+    return slot_of(jury, q) == OWN_TOUCH && letter_lists_orphans(&q->asked.request.op) &&
+           (q->split || now_ns(jury) - q->taken_ns > SWEEP_NS);
 }
 
 /* --- answers --- */
@@ -567,6 +631,8 @@ static void finish(struct jury *jury, struct question *q)
     reply.serial = asked.serial;
     quorum_cache_end(&jury->cache, &asked.request.op, &reply, leased_ns);
     note_result(jury, &asked.request.op, &reply);
+    if (reply.slot == OWN_TOUCH)
+        sweep_answered(jury, &asked.request.op, &reply);
     if (verb == LEASE_CONFIRM || verb == LEASE_BUNDLE || verb == LEASE_RETURN)
         holder_answered(jury->holder, verb, &reply, leased_ns);
     else
@@ -691,6 +757,11 @@ static void late(struct jury *jury, struct question *q)
         finish(jury, q);
         return;
     }
+    if (is_listing_in_vain(jury, q)) {
+        belief_forget(&q->belief); /* J1 */
+        finish(jury, q);
+        return;
+    }
     if (!q->split && is_in_transit(jury, q)) {
         q->due_ns = now_ns(jury) + q->wait_ns;
         return;
@@ -719,10 +790,10 @@ static void fire(struct env_timer *timer)
     for (uint32_t i = 0; i < QUESTIONS; i++)
         if (jury->questions[i].busy && jury->questions[i].due_ns <= now)
             late(jury, &jury->questions[i]);
-    if (jury->touch_ns && jury->touch_ns <= now)
-        touch(jury);
-    else if (jury->touch_ns)
-        wake(jury, jury->touch_ns);
+    if (jury->sweep.due_ns > now)
+        wake(jury, jury->sweep.due_ns);
+    else if (!jury->questions[OWN_TOUCH].busy)
+        sweep(jury);
     for (uint32_t i = 0; i < QUESTIONS; i++)
         if (jury->questions[i].busy)
             wake(jury, jury->questions[i].due_ns);
@@ -919,6 +990,7 @@ struct jury *jury_new(const struct jury_options *options)
         arena_init(&jury->questions[i].arena);
         arena_init(&jury->questions[i].paper);
     }
+    sweep_after(jury, SWEEP_NS);
     return jury;
 }
 

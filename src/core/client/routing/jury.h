@@ -28,6 +28,8 @@
  *       letters (J2). While the client has no pass, its requests fail at once.
  *   J10 Names and attributes that 2f + 1 replicas have leased are answered from quorum_cache.h.
  *   J11 Changes that the agent has acknowledged go through holder.h, which has its own identities.
+ *   J12 An inode without a name that the kernel knows is touched in every sweep, whoever removed
+ *       it. Several sweeps fit into ORPHAN_NS.
  */
 #ifndef PACTFS_AGENT_JURY_H
 #define PACTFS_AGENT_JURY_H

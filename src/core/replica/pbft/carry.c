@@ -491,6 +491,10 @@ static bool do_letter(struct byzantine *b, struct bytes bytes)
     c->denied = false;
     if (pinned_takes(&request->op))
         return pinned_execute(b, c->asked.session, request) && conclude(b, reads);
+    if (letter_lists_orphans(&request->op)) {
+        orphans_list(b, request, &c->arena);
+        return conclude(b, reads);
+    }
     request->err = may_ask(&c->asked.request.op);
     const bool of_lease = write_leases_prepare(request, &c->use);
     c->denied =
@@ -589,6 +593,25 @@ static uint64_t next_due(struct byzantine *b, uint64_t from, int64_t time)
 uint64_t orphan_due(struct byzantine *b, int64_t time)
 {
     return next_due(b, 0, time);
+}
+
+static bool list_orphan(void *ctx, const struct object_key *key,
+                        const struct object_version *version)
+{
+    struct cursor *page = ctx;
+    (void)version;
+    put_u64(page, key->sub);
+    return cursor_left(page) > 0;
+}
+
+void orphans_list(struct byzantine *b, struct request *request, struct arena *arena)
+{
+    const size_t room = ORPHANS_PAGE * sizeof(uint64_t);
+    uint8_t *bytes = arena_alloc(arena, room);
+    struct cursor page = cursor_over(bytes, room);
+    request->err = store_scan(b->store, OBJECT_ORPHAN, 0, request->op.offset, UINT64_MAX, STAMP_MAX,
+                              list_orphan, &page);
+    request->result.value = (struct bytes){bytes, room - cursor_left(&page)};
 }
 
 /* One of them is gone, or cannot go. False: that has to be tried again. */

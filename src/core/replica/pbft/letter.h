@@ -127,6 +127,17 @@ static inline bool letter_renews(const struct fs_op *op)
 {
     return op->code == FS_LOCK && !op->ino;
 }
+/* Inodes without a name go so long after their last change, in nanoseconds of the batches' time.
+ * Replicas do not know who has them open, so a client lists them, and touches those that it has. */
+#define ORPHAN_NS INT64_C(60000000000)
+/* A READDIR of this inode lists those from op.offset on: up to ORPHANS_PAGE ascending numbers in
+ * result.value, 8 bytes each. Replicas of release 0.6 answer NOTSUP. */
+#define ORPHANS_INO  (UINT64_C(1) << 61)
+#define ORPHANS_PAGE 4096u
+static inline bool letter_lists_orphans(const struct fs_op *op)
+{
+    return op->code == FS_READDIR && op->ino == ORPHANS_INO;
+}
 /* So long after it was last heard of a client has lost its locks, in nanoseconds of the batches'
  * time. It believes in them for at most LOCKS_TRUSTED; then LT4, and clocks that differ. */
 #define LOCKS_LAST    INT64_C(180000000000)

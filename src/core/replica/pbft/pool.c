@@ -460,6 +460,11 @@ static void read_now(struct byzantine *b, uint32_t from, const struct message *m
             read_over(reading);
         return;
     }
+    if (letter_lists_orphans(&reading->request.op)) {
+        orphans_list(b, &reading->request, &reading->arena);
+        read_over(reading);
+        return;
+    }
     reading->request.err = may_ask(&reading->asked.request.op);
     if (!reading->request.err && !replica_execute(b->replica, &reading->request))
         return;

@@ -269,9 +269,9 @@ void decided_add(struct byzantine *b, uint64_t height, struct sheet *sheet,
 const struct past *decided_find(const struct byzantine *b, uint64_t height);
 void carry_free(struct byzantine *b, bool died);
 
-/* When inodes without a name go: so long after their last change. */
-#define ORPHAN_NS INT64_C(60000000000)
-uint64_t orphan_due(struct byzantine *b, int64_t time); /* 0: none is */
+uint64_t orphan_due(struct byzantine *b, int64_t time); /* one to be reclaimed; 0: none is */
+/* Answers letter_lists_orphans. The result is in the arena. */
+void orphans_list(struct byzantine *b, struct request *request, struct arena *arena);
 void remember(struct byzantine *b); /* byzantine.c: the volume is there; it goes on */
 
 #endif
