@@ -99,12 +99,8 @@ static enum err check_empty(struct point *point)
     return err;
 }
 
-/* Contracts without quotas cannot keep the mark: they lack one order of all changes. */
 static enum err mark(struct point *point, enum fs_code code)
 {
-    struct store_error why;
-    if (errand_offers(point->errand, FEATURE_QUOTAS, &why) != OK)
-        return check_empty(point);
     begin(point, code, point->self.ino, FS_MOUNT_POINT);
     return errand_do(point->errand);
 }

@@ -129,6 +129,7 @@ class Tree(site.Case):
         alone = pathlib.Path(self.node.mount('top'))
         for change in (alone / 'side/file').touch, (alone / 'side').rmdir, lambda: (alone / 'side').rename(alone / 'other'):
             self.assertRaises(PermissionError, change)
+        self.assertRaises(PermissionError, (alone / 'a').rename, alone / 'b')
         (alone / 'full').mkdir()
         site.write(alone / 'full/file', b'')
         (alone / 'link').symlink_to(self.top)
@@ -137,6 +138,7 @@ class Tree(site.Case):
         self.node.run('volume', 'set', 'side', '--path', 'top/full/side')
         self.assertEqual(sorted(os.listdir(alone)), ['a', 'full', 'link'])
         self.learn('it has moved', lambda: (top / 'full/side').stat().st_uid == ANN)
+        self.assertRaises(PermissionError, (alone / 'full').rename, alone / 'b')
 
         supervisor.release_all()
         victims = self.node.mount_pids(str(self.lab / '.inner/top+a+mid+deep'))
@@ -150,6 +152,30 @@ class Tree(site.Case):
         self.learn('the inner one stays', lambda: not os.path.exists(top / 'a/mid/made') and os.path.exists(top / 'a/mid/deep/file'))
         self.node.run('umount', self.lab)
         self.assertEqual(mounts_below(str(self.lab)), [])
+
+    def test_a_directory_stays_while_a_mount_point_lies_below(self):
+        self.create('top', 'top')
+        for name in 'x', 'y':
+            self.create(name, f'top/a/b/{name}')
+        alone = pathlib.Path(self.node.mount('top'))
+        for name in 'x', 'y':
+            self.node.run('volume', 'set', name, '--path', f'top/a/b/{name}')  # counts no mark twice
+            for above in 'a', 'a/b':
+                self.assertRaises(PermissionError, (alone / above).rename, alone / 'other')
+            self.node.run('volume', 'set', name, '--path', name)
+        (alone / 'a').rename(alone / 'other')
+
+    def test_no_volume_lies_in_one_that_cannot_protect_it(self):
+        edge, cause = ('--contract', 'edge', 'replicas=2'), 'cannot keep files out of a mount point'
+        self.create('inner', 'top/inner')
+        self.assertIn(cause, self.refused('create', 'top', *edge, '--path', 'top', '--yes'))
+        self.node.run('volume', 'create', 'top', *edge)
+        self.assertIn(cause, self.refused('set', 'top', 'mount=auto'))
+        self.node.run('volume', 'delete', 'inner', '--yes')
+        self.node.run('volume', 'set', 'top', 'mount=auto')
+        self.assertIn(cause, self.refused('create', 'other', 'replicas=1', '--path', 'top/a/other'))
+        self.node.run('volume', 'restore', 'inner')
+        self.assertEqual(self.paths(), {'inner': 'inner-restored', 'top': 'top'})
 
     def test_many_inner_volumes(self):
         """cp opens its target with O_PATH, which a tree does not notice."""

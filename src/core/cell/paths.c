@@ -8,6 +8,7 @@
 
 #include "core/base/assert.h"
 #include "core/cell/places.h"
+#include "core/contract/traits.h"
 
 const char *paths_stored(const struct catalog *catalog, const uint8_t uuid[16], const char *name)
 {
@@ -25,47 +26,79 @@ const char *paths_of(const struct catalog *catalog, const struct cell_volume *vo
     return paths_stored(catalog, volume->record.identity.uuid, volume->record.name);
 }
 
-static const struct cell_volume *other_at(const struct catalog *catalog, const char *path,
-                                          const uint8_t uuid[16])
+/* The mark of core/fs/mount_point.h is enforced as quotas are: by a primary that orders and
+ * executes all changes. */
+static enum err may_enclose(const char *name, const struct contract *contract, const char *inner,
+                            struct store_error *why)
 {
-    for (const struct cell_volume *v = catalog->volumes; v; v = v->next) {
-        const char *its = paths_of(catalog, v);
-        if (its && strcmp(its, path) == 0 && memcmp(v->record.identity.uuid, uuid, 16) != 0)
-            return v;
-    }
-    return NULL;
-}
-
-enum err paths_may_take(const struct catalog *catalog, const char *path, const uint8_t uuid[16],
-                        struct store_error *why)
-{
-    const struct cell_volume *other = other_at(catalog, path, uuid);
-    if (!other)
+    if (contract_offers(contract, FEATURE_QUOTAS, name, NULL) == OK)
         return OK;
     return err_say(why, ERR_CONFLICT,
-                   "The volume '%s' has the path %s already. Choose another one, or move that "
-                   "volume first: pactfs volume set %s --path PATH",
-                   other->record.name, path, other->record.name);
+                   "The path %s would lie inside the volume '%s', whose scheme (%s) cannot keep "
+                   "files out of a mount point, so they would be hidden. Choose paths that do not "
+                   "lie inside one another.",
+                   inner, name, contract_traits(contract)->name);
+}
+
+enum err paths_may_take(const struct catalog *catalog, const char *path,
+                        const struct path_taker *taker, struct store_error *why)
+{
+    enum err err = OK;
+    for (const struct cell_volume *v = catalog->volumes; v && err == OK; v = v->next) {
+        const char *its = paths_of(catalog, v);
+        if (!its || memcmp(v->record.identity.uuid, taker->uuid, 16) == 0)
+            continue;
+        if (strcmp(its, path) == 0)
+            err = err_say(why, ERR_CONFLICT,
+                          "The volume '%s' has the path %s already. Choose another one, or move "
+                          "that volume first: pactfs volume set %s --path PATH",
+                          v->record.name, path, v->record.name);
+        else if (volume_path_below(path, its))
+            err = may_enclose(v->record.name, &v->contract, path, why);
+        else if (volume_path_below(its, path))
+            err = may_enclose(taker->name, taker->contract, its, why);
+    }
+    return err;
+}
+
+static bool is_free(const struct catalog *catalog, const char *path, const struct path_taker *taker)
+{
+    struct store_error why;
+    return paths_may_take(catalog, path, taker, &why) == OK;
+}
+
+/* Does the path lie below a volume that cannot enclose another? No suffix helps then. */
+static bool is_barred(const struct catalog *catalog, const char *path)
+{
+    struct store_error why;
+    for (const struct cell_volume *v = catalog->volumes; v; v = v->next) {
+        const char *its = paths_of(catalog, v);
+        if (its && volume_path_below(path, its) &&
+            may_enclose(v->record.name, &v->contract, path, &why) != OK)
+            return true;
+    }
+    return false;
 }
 
 /* VP2 */
-static void choose_free(const struct catalog *catalog, const uint8_t uuid[16],
+static void choose_free(const struct catalog *catalog, const struct path_taker *taker,
                         char path[VOLUME_PATH_MAX])
 {
+    if (is_barred(catalog, path))
+        (void)snprintf(path, VOLUME_PATH_MAX, "%s", taker->name);
     size_t stem = strnlen(path, VOLUME_PATH_MAX - sizeof "-restored-4294967295");
     stem -= path[stem - 1] == '/';
     (void)snprintf(path + stem, VOLUME_PATH_MAX - stem, "-restored");
-    for (unsigned n = 2; other_at(catalog, path, uuid); n++)
+    for (unsigned n = 2; !is_free(catalog, path, taker); n++)
         (void)snprintf(path + stem, VOLUME_PATH_MAX - stem, "-restored-%u", n);
     INVARIANT(volume_path_sound(path));
 }
 
-static bool will_be_in_tree(const struct record_volume *record)
+static bool will_be_in_tree(const struct record_volume *record, struct contract *contract)
 {
-    struct contract contract;
     struct contract_fault fault;
-    return !record->deleted && contract_parse(record->contract, &contract, &fault) == OK &&
-           contract.mount != MOUNT_EXPLICIT;
+    return !record->deleted && contract_parse(record->contract, contract, &fault) == OK &&
+           contract->mount != MOUNT_EXPLICIT;
 }
 
 static enum err check_wish(struct cell_command *command, bool in_tree)
@@ -90,7 +123,9 @@ enum err paths_apply(struct cell_command *command, const struct cell_volume *bef
     const uint8_t *uuid = command->identity.uuid;
     const char *old = before ? paths_of(catalog, before) : NULL;
     const char *stored = paths_stored(catalog, uuid, command->record.name);
-    const bool in_tree = will_be_in_tree(&command->record);
+    struct contract contract;
+    const struct path_taker taker = {uuid, command->record.name, &contract};
+    const bool in_tree = will_be_in_tree(&command->record, &contract);
     char *path = command->new_path;
     enum err err = command->path ? check_wish(command, in_tree) : OK;
     if (err != OK)
@@ -101,10 +136,10 @@ enum err paths_apply(struct cell_command *command, const struct cell_volume *bef
         path[0] = '\0';
         return OK;
     }
-    if (command->kind == COMMAND_RESTORE && other_at(catalog, path, uuid))
-        choose_free(catalog, uuid, path);
+    if (command->kind == COMMAND_RESTORE && !is_free(catalog, path, &taker))
+        choose_free(catalog, &taker, path);
     if (strcmp(path, command->old_path) != 0)
-        err = paths_may_take(catalog, path, uuid, &command->why);
+        err = paths_may_take(catalog, path, &taker, &command->why);
     if (err == OK && (command->path || strcmp(path, stored) != 0))
         edit_put_text(&command->edit, record_key_uuid(key, "path", uuid), path);
     return err;

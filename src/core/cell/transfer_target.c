@@ -71,9 +71,9 @@ static enum err check_offer(struct transfer_command *command, struct placement_o
         err = admit_volume(plane, &applicant, replicas, &command->why);
     if (err != OK || offer->contract.mount == MOUNT_EXPLICIT)
         return err;
-    return paths_may_take(&plane->catalog,
-                          paths_stored(&plane->catalog, applicant.uuid, applicant.name),
-                          applicant.uuid, &command->why);
+    return paths_may_take(
+        &plane->catalog, paths_stored(&plane->catalog, applicant.uuid, applicant.name),
+        &(struct path_taker){applicant.uuid, applicant.name, &offer->contract}, &command->why);
 }
 
 enum err transfer_plan(struct transfer_command *command)

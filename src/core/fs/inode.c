@@ -116,6 +116,7 @@ enum err inode_decode(struct arena *arena, uint64_t ino, struct bytes value, str
         .acl_default = from_pb(m->acl_default),
         .closed = closed_from_pb(m->closed),
         .flags = m->flags,
+        .mount_points = m->mount_points,
     };
     out->version_read = out->version;
     return OK;
@@ -146,6 +147,7 @@ struct bytes inode_encode(struct arena *arena, const struct inode *inode)
     m.acl_access = to_pb(inode->acl_access);
     m.acl_default = to_pb(inode->acl_default);
     m.flags = inode->flags;
+    m.mount_points = inode->mount_points;
     Pactfs__Closed closed;
     if (inode->closed.number) {
         closed_to_pb(&inode->closed, &closed);

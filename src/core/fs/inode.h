@@ -63,6 +63,7 @@ struct inode {
     struct bytes acl_access, acl_default;
     struct inode_closed closed;
     uint32_t flags;
+    uint32_t mount_points; /* of a directory: MP3 of mount_point.h */
 };
 
 static inline bool inode_is_dir(const struct inode *inode)

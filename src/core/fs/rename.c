@@ -114,7 +114,9 @@ static enum err may_rename(struct fs_call *call, const struct renaming *r)
     if ((flags & FS_RENAME_NOREPLACE) && r->other.ino)
         return ERR_EXIST;
     if (r->other.ino == r->moved.ino)
-        return OK; /* nothing will happen */
+        return OK;                                                       /* nothing will happen */
+    if (r->moved.mount_points || (r->exchange && r->other.mount_points)) /* MP3 of mount_point.h */
+        return ERR_PERM;
     enum err err = perm_remove(call, r->from.dir, &r->moved);
     if (err == OK)
         err = r->other.ino ? perm_remove(call, r->to.dir, &r->other)

@@ -5,6 +5,7 @@
  */
 #include "core/base/same_bytes.h"
 #include "core/fs/inode.h"
+#include "core/fs/mount_point.h"
 #include "core/fs/snapshots.h"
 #include "core/replica/clients/lessees.h"
 #include "core/replica/gossip/bayou/ruled.h"
@@ -399,6 +400,8 @@ static bool is_refused(const struct fs_op *op)
     case FS_PREPARE:
     case FS_DECIDE:
         return true;
+    case FS_SETXATTR:
+        return mount_point_is_attribute(op->name);
     case FS_FALLOCATE:
         return (op->flags & ~known) ||
                ((op->flags & (PUNCH | ZERO_RANGE)) && op->length > FS_IO_MAX);

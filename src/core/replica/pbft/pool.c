@@ -22,6 +22,7 @@
  *   BP8  A letter stays for longer than its client waits before it asks again. Otherwise a new
  *        leader could lack it, and it would never grow old enough to show that a leader omits it.
  */
+#include "core/fs/mount_point.h"
 #include "core/fs/quota.h"
 #include "core/replica/pbft/private.h"
 
@@ -361,7 +362,8 @@ enum err may_ask(const struct fs_op *op)
     default:
         break;
     }
-    bool limits = op->code == FS_SETXATTR && quota_is_attribute(op->name);
+    bool limits = op->code == FS_SETXATTR &&
+                  (quota_is_attribute(op->name) || mount_point_is_attribute(op->name));
     bool apart = op->code == FS_WRITE && (op->flags & FS_WRITE_CHANGES);
     return op->txn || op->ino >= FS_SPECIAL || limits || apart ? ERR_NOTSUP : OK;
 }

@@ -293,7 +293,7 @@ enum err version_clone(struct replay *r, const struct inode *like, uint64_t ino)
     struct inode inode = *like;
     inode.ino = ino;
     inode.nlink = 0;
-    inode.pages = inode.entries = 0;
+    inode.pages = inode.entries = inode.mount_points = 0;
     inode.size = inode_is_file(like) ? 0 : like->size;
     inode.closed = (struct inode_closed){0};
     inode.flags &= ~(uint32_t)(INODE_SEALED | INODE_LINKABLE);
