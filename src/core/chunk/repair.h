@@ -144,7 +144,8 @@ struct scrubber {
     uint64_t slice;             /* the last that began, since 1970; 0: none */
     struct chunk_record record; /* whose copies from `next` on are still to be verified */
     uint32_t next;
-    uint64_t rested_ns; /* since when no repair is under way; 0: one is */
+    struct chunk_record sample; /* the slice's object that is verified at its end; id 0: none */
+    uint64_t rested_ns;         /* since when no repair is under way; 0: one is */
     struct scrub_slot slots[SCRUB_SLOTS];
     struct chunk_scrub status;
 };

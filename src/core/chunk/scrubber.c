@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT
  *
  * scrubber.c: has the servers verify every page of their copies; see repair.h. A requested scrub
- * also downloads the objects in S3. The periodic one does not, because providers charge for that.
+ * also downloads all objects in S3. Providers charge for that, so the periodic one downloads one
+ * object of each slice, and draws anew in each period.
  *
  * The periodic scrub needs no stored position. A hash of its id puts each chunk into one slice, and
  * the wall clock says whose turn it is, so a new primary goes on where the last one was.
@@ -93,7 +94,8 @@ static void object_verified(void *ctx, enum err err, const struct chunk_record *
 {
     struct scrub_slot *slot = ctx;
     struct chunk_keeper *k = slot->keeper;
-    struct chunk_scrub *status = &k->repair.scrubber.status;
+    struct chunk_scrub periodic = {0};
+    struct chunk_scrub *status = k->repair.scrubber.all ? &k->repair.scrubber.status : &periodic;
     slot->object.read = NULL;
     if (err == OK) {
         status->bytes += (uint64_t)next_pages(slot) * PAGE_BYTES;
@@ -138,14 +140,25 @@ static uint32_t places_of(const struct chunk_record *record)
     return record->encoding == CHUNK_IN_S3 ? 1 : record->copy_count;
 }
 
+/* The object with the lowest lot is the sample. */
+static uint64_t lot_of(const struct scrubber *s, uint64_t chunk)
+{
+    return checksum64(&chunk, sizeof chunk, s->slice);
+}
+
 static bool take_record(struct chunk_keeper *k, const struct chunk_record *record, void *ctx)
 {
     struct scrubber *s = ctx;
     uint32_t slices = k->options.site.limits.scrub_slices;
     uint64_t hash = record->id * UINT64_C(0x9e3779b97f4a7c15) >> 32;
-    const bool has_object = s->all && record->encoding == CHUNK_IN_S3 && !record->object_lost;
+    const bool has_object = record->encoding == CHUNK_IN_S3 && !record->object_lost;
     if ((!health_judges(record) && !has_object) || (!s->all && hash % slices != s->slice % slices))
         return true;
+    if (has_object && !s->all) {
+        if (!s->sample.id || lot_of(s, record->id) < lot_of(s, s->sample.id))
+            s->sample = *record;
+        return true;
+    }
     s->record = *record;
     s->next = 0;
     return false;
@@ -158,10 +171,16 @@ static bool next_copy(struct chunk_keeper *k, struct scrub_slot *slot)
     for (uint32_t steps = 0; steps < SCAN_STEP; steps++) {
         if (s->next == places_of(&s->record) && s->scan.runs)
             record_scan_step(k, &s->scan, take_record, s);
+        if (s->next == places_of(&s->record) && !s->scan.runs && s->sample.id) {
+            s->record = s->sample;
+            s->sample.id = 0;
+            s->next = 0;
+        }
         if (s->next == places_of(&s->record))
             return false;
         const struct chunk_copy *copy = &s->record.copies[s->next++];
-        if (s->record.encoding == CHUNK_IN_S3 && s->status.skipped && cold_store_failure(k->cold)) {
+        if (s->record.encoding == CHUNK_IN_S3 && s->all && s->status.skipped &&
+            cold_store_failure(k->cold)) {
             s->status.skipped++; /* each would wait for the store's timeout */
             continue;
         }
@@ -204,7 +223,7 @@ static void fill_slots(struct chunk_keeper *k)
 
 static bool reads(const struct scrubber *s)
 {
-    bool busy = s->scan.runs || s->next < places_of(&s->record);
+    bool busy = s->scan.runs || s->sample.id || s->next < places_of(&s->record);
     for (uint32_t i = 0; i < SCRUB_SLOTS; i++)
         busy |= s->slots[i].about.chunk != 0;
     return busy;

@@ -414,6 +414,34 @@ static void a_failing_store_gives_an_error_and_never_other_bytes(void **state)
     assert_int_equal(read_range(0, PAGE), ERR_CHUNK);
 }
 
+static uint32_t lost_objects(const uint64_t *files, uint32_t count)
+{
+    uint32_t lost = 0;
+    for (uint32_t i = 0; i < count; i++)
+        lost += world_chunk(w, files[i], 0).object_lost;
+    return lost;
+}
+
+static void the_periodic_scrub_reads_a_changing_sample_of_objects(void **state)
+{
+    constexpr uint64_t period = 200 * FAILOVER; /* of four slices */
+    uint64_t files[12] = {ino};
+    (void)state;
+    for (uint32_t i = 1; i < 12; i++) {
+        files[i] = world_file(w, (const char[]){(char)('a' + i), 0});
+        world_write(w, files[i], 0, (struct bytes){data, SIZE});
+    }
+    become(in_s3);
+    assert_int_equal(w->s3.count, 12);
+    /* Only the last byte of every other one, so that a fixed sample would stay with sound ones. */
+    for (uint32_t i = 0; i < 12; i += 2)
+        w->s3.objects[i].data[w->s3.objects[i].len - 1] ^= 1;
+    sim_advance(w->sim, period / 4);
+    assert_in_range(lost_objects(files, 12), 0, 2);
+    sim_advance(w->sim, 20 * period);
+    assert_int_equal(lost_objects(files, 12), 6);
+}
+
 static void a_failing_store_is_reported_until_it_answers_again(void **state)
 {
     (void)state;
@@ -502,6 +530,7 @@ int main(int argc, char **argv)
         TEST(a_fragment_passes_for_no_replica_and_no_other_fragment),
         TEST(chunks_move_between_all_encodings),
         TEST(a_failing_store_gives_an_error_and_never_other_bytes),
+        TEST(the_periodic_scrub_reads_a_changing_sample_of_objects),
         TEST(a_failing_store_is_reported_until_it_answers_again),
         TEST(the_replicas_stay_until_the_object_can_be_read),
         TEST(an_object_goes_when_its_removal_is_stable),
