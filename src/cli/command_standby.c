@@ -238,10 +238,10 @@ static bool is_silent(const json_t *state)
            !standby_in(state).outdated && !standby_in(state).split;
 }
 
-static json_t *await_contact(const struct standby_call *call)
+static json_t *await_contact(const struct standby_call *call, uint64_t deadline_ms)
 {
     json_t *state = NULL;
-    for (struct wait wait = {.interval_ms = POLL_MS, .deadline_ms = EXPLAIN_MS};
+    for (struct wait wait = {.interval_ms = POLL_MS, .deadline_ms = deadline_ms};
          (!state || is_silent(state)) && wait_next(&wait);)
         state = replace(state, state_of(call));
     return state;
@@ -273,7 +273,7 @@ static json_t *confirm_standby(const struct standby_call *call, json_t *state)
 
 static int rejoin(const struct standby_call *call)
 {
-    json_t *state = await_contact(call);
+    json_t *state = await_contact(call, EXPLAIN_MS);
     if (standby_in(state).outdated)
         state = replace(state,
                         refusal_new(ERR_CONFLICT, "This cell has gone back to an earlier state. %s",
@@ -503,23 +503,43 @@ static int promote(const struct standby_call *call)
 
 /* --- delete --- */
 
-/* Returns whether it has warned. */
-static bool warn_of_promotion(const struct standby_call *call)
+/* The record of the standby is all by which a promoted cell can stop this one. */
+static bool may_be_promoted(const json_t *state)
 {
-    json_t *state = cell_ask(call->home, request_of(call, "standby-state"), REQUEST_MS);
-    const bool warns = has_role(state, ROLE_IS_SOURCE) && !standby_in(state).connected.yes;
-    if (warns)
-        complain("warning: the standby in the cell '%s' does not answer, and may have been "
-                 "promoted. Once it is deleted, it cannot stop this cell, and both would serve "
-                 "'%s'. `doctor` reports that when the cells meet",
-                 standby_in(state).cell, call->name);
-    json_decref(state);
-    return warns;
+    return has_role(state, ROLE_IS_SOURCE) && !standby_in(state).connected.yes &&
+           !standby_in(state).forgotten;
+}
+
+/* A refusal, or NULL. */
+static json_t *check_deletion(const struct standby_call *call, const json_t *state)
+{
+    if (!may_be_promoted(state))
+        return NULL;
+    if (!call->force)
+        return refusal_new(
+            ERR_UNREACHABLE,
+            "The standby in the cell '%s' does not answer, and may have been promoted. If you "
+            "deleted it then, both cells would serve '%s', and diverge. Repeat the command when "
+            "that cell answers. If it is lost, or you know that it was not promoted: %s",
+            standby_in(state).cell, call->name,
+            NEXT_COMMAND(call->arguments, .options = {{"--force"}}));
+    complain("warning: the standby in the cell '%s' does not answer. If it was promoted, both "
+             "cells will serve '%s'. `doctor` reports that when the cells meet",
+             standby_in(state).cell, call->name);
+    return NULL;
 }
 
 static int delete_standby(const struct standby_call *call)
 {
-    const bool warned = warn_of_promotion(call);
+    json_t *state = call->force
+                        ? cell_ask(call->home, request_of(call, "standby-state"), REQUEST_MS)
+                        : await_contact(call, ABSENT_MS);
+    if (!answer_ok(state) && !call->force)
+        return print_answer(state);
+    const bool warned = may_be_promoted(state);
+    json_t *refusal = replace(state, check_deletion(call, state));
+    if (refusal)
+        return print_answer(refusal);
     if (!confirmed(call->arguments, "this deletes the standby of '%s'", call->name))
         return EXIT_FAILED;
     json_t *request = request_of(call, "standby-delete");

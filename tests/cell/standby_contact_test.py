@@ -75,7 +75,8 @@ class Contact(Sites):
         self.kill(*cloud)
         self.up_elsewhere(lab)
         lab[0].wait_healthy('work')
-        self.assertIn('may have been promoted', lab[0].run('standby', 'delete', 'work', '--yes').stderr)
+        self.assertRegex(lab[0].run('standby', 'delete', 'work', '--yes', code=1).stderr, '(?s)may have been promoted.*--force')
+        self.assertIn('both cells will serve', lab[0].run('standby', 'delete', 'work', '--yes', '--force').stderr)
         self.up(*cloud)
         for nodes, other in (lab, 'cloud'), (cloud, 'lab'):
             until('the cell reports the split', lambda: self.state(nodes).get('split') == other)
