@@ -54,7 +54,7 @@ class Adoption(harness.Case):
         released, self.maxDiff = self.objects(), None
         self.assertGreater(len(released), 20)
         files = chart.render(f'{self.top}/rendered', *SAME_IMAGE)
-        run('kubectl', 'apply', '-f', str(files['cell']), '-f', str(files['backup']))
+        run('kubectl', 'apply', '-f', str(files['namespace']), '-f', str(files['cell']), '-f', str(files['backup']))
         self.assertEqual(self.objects(), released)
         words = ('pactfs', str(chart.CHART), '-n', 'pactfs', '--set', 'backup.enabled=true', *SAME_IMAGE)
         run('helm', 'install', *words, '--take-ownership', '--server-side=false')

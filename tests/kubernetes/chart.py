@@ -8,6 +8,6 @@ CHART = TOP / 'packaging/helm/pactfs'
 
 
 def render(folder, *words):
-    """Returns the files by their short names: cell, driver, snapshots and backup."""
+    """Returns the files by their short names: namespace, cell, driver, snapshots and backup."""
     subprocess.run([TOP / 'scripts/manifests', folder, *words], check=True, capture_output=True, text=True)
     return {path.stem.removeprefix('pactfs-'): path for path in pathlib.Path(folder).glob('pactfs-*.yaml')}

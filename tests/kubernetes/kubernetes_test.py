@@ -200,7 +200,7 @@ class Story(unittest.TestCase):
 
     def test_1_one_apply_forms_a_cell(self):
         cluster.create(*map(disk_for, NODES))
-        cluster.kubectl('apply', '-f', str(self.manifests['cell']))
+        cluster.kubectl('apply', '-f', str(self.manifests['namespace']), '-f', str(self.manifests['cell']))
         wait_ready('cell', 3)
         cluster.wait('three members of the registry', lambda: sum(node['registry'] for node in pactfs('node', 'list')['nodes']) == 3)
         self.assertEqual(sorted(node['name'] for node in pactfs('node', 'list')['nodes']), list(NODES))
@@ -326,9 +326,11 @@ class Story(unittest.TestCase):
 
     def test_8_the_driver_alone_serves_an_existing_cell(self):
         cluster.kubectl('delete', '-f', str(self.manifests['cell']))
+        self.assertTrue(cluster.get(f'{OURS}/persistentvolumeclaims')['items'], "the cell's disks")
+        cluster.kubectl('delete', '-f', str(self.manifests['namespace']))
         home = OUTSIDE
         run(PACTFS, 'init', home, '--listen', HOST_ADDRESS, '--cell', 'outside')
-        cluster.kubectl('apply', '-f', str(self.manifests['driver']))
+        cluster.kubectl('apply', '-f', str(self.manifests['namespace']), '-f', str(self.manifests['driver']))
         code = run(PACTFS, 'invite', '--administrator', '--home', home)
         cluster.wait('the hosts to wait', lambda: pods('mounter') and 'no cell yet' in log_of(pods('mounter')[0]['metadata']['name'], 'join'))
         set_secret('pactfs-administrator', code=code)

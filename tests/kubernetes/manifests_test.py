@@ -41,7 +41,7 @@ def objects_of(text):
 class Manifests(harness.Case):
     def rendered(self, *words):
         files = chart.render(self.top, *words)
-        return ''.join(files[name].read_text() for name in ('cell', 'snapshots', 'backup'))
+        return ''.join(files[name].read_text() for name in ('namespace', 'cell', 'snapshots', 'backup'))
 
     def test_lint(self):
         for values in ('cell.enabled=false', 'snapshots.enabled=true,backup.enabled=true,createNamespace=true'):
@@ -55,6 +55,10 @@ class Manifests(harness.Case):
             self.assertIn(f'\n  selector:\n    matchLabels: {{app.kubernetes.io/name: pactfs, app.kubernetes.io/component: {component}}}\n', objects[key])
         with open(f'{self.top}/pactfs-driver.yaml', encoding='utf-8') as file:
             self.assertEqual({kind for kind, _ in objects_of(file.read())} & {'StatefulSet', 'DaemonSet'}, {'DaemonSet'})
+
+    def test_only_its_own_file_deletes_the_namespace(self):
+        kinds = {name: {kind for kind, _ in objects_of(path.read_text())} for name, path in chart.render(self.top).items()}
+        self.assertEqual({name: found for name, found in kinds.items() if 'Namespace' in found}, {'namespace': {'Namespace'}})
 
     def test_values(self):
         text = self.rendered('--set', 'image.repository=example.org/p,image.tag=next,cell.nodes=1,cell.disk.size=1Ti,cell.disk.storageClassName=fast,'
