@@ -4,6 +4,7 @@
  */
 #include "mount_helper/fstab.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>
@@ -184,25 +185,99 @@ static int mount_now(const struct fstab_line *line)
     return code;
 }
 
-/* Until the cell answers at boot, programs would write into the directory below the mount, where
- * nobody finds their files. A clone of the parent's mount shows that directory. 0 or an errno. */
-static int make_immutable(const char *dir)
+/* A clone of the parent's mount shows the directory below a mount. -1 with errno. */
+static int open_below(const char *dir)
 {
     char parent[HOME_PATH_MAX];
     const char *name = strrchr(dir, '/') + 1;
-    int flags = 0;
     snprintf(parent, sizeof parent, "%.*s", (int)(name - dir), dir);
     const int tree = open_tree(AT_FDCWD, parent, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
-    const int fd =
-        tree < 0 ? -1 : openat(tree, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (tree < 0)
+        return -1;
+    const int fd = openat(tree, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    const int failure = errno;
+    close(tree);
+    errno = failure;
+    return fd;
+}
+
+/* Until the cell answers at boot, programs would write into the directory below the mount, where
+ * nobody finds their files. 0 or an errno. */
+static int make_immutable(const char *dir)
+{
+    int flags = 0;
+    const int fd = open_below(dir);
     const bool set = fd >= 0 && ioctl(fd, FS_IOC_GETFLAGS, &flags) == 0 &&
-                     ioctl(fd, FS_IOC_SETFLAGS, &(int){flags | FS_IMMUTABLE_FL}) == 0;
+                     ((flags & FS_IMMUTABLE_FL) ||
+                      ioctl(fd, FS_IOC_SETFLAGS, &(int){flags | FS_IMMUTABLE_FL}) == 0);
     const int failure = set ? 0 : errno;
     if (fd >= 0)
         close(fd);
-    if (tree >= 0)
-        close(tree);
     return failure;
+}
+
+static int is_own_entry(const struct dirent *entry)
+{
+    return strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
+}
+
+static void warn_of_hidden_files(const char *dir)
+{
+    struct dirent **entries = NULL;
+    const int fd = open_below(dir);
+    if (fd < 0)
+        return;
+    const int count = scandirat(fd, ".", &entries, is_own_entry, NULL);
+    if (count > 0)
+        (void)complain("warning: the mount hides the files that are in %s, such as %s. To move "
+                       "them, unmount it, and run: chattr -i %s",
+                       dir, shell_word(entries[0]->d_name), shell_word(dir));
+    for (int i = 0; i < count; i++)
+        free(entries[i]);
+    free(entries);
+    close(fd);
+}
+
+static void protect(const char *dir)
+{
+    const int failure = make_immutable(dir);
+    if (failure && failure != EROFS)
+        (void)complain(
+            "warning: the directory below the mount cannot be made immutable (%s), so programs can "
+            "write into it at boot. Give their services RequiresMountsFor=%s",
+            strerror(failure), dir);
+}
+
+/* An automount makes programs wait, and a user cannot mount on an immutable directory. */
+static bool is_for_boot(const struct mntent *entry)
+{
+    return !has_options(entry, "noauto") && !has_options(entry, "x-systemd.automount") &&
+           !has_options(entry, "user") && !has_options(entry, "users");
+}
+
+static bool is_mounted_at_boot(const char *source, const char *dir)
+{
+    char listed[HOME_PATH_MAX];
+    struct store_error error;
+    bool found = false;
+    FILE *file = setmntent(FSTAB, "re");
+    for (const struct mntent *entry; file && !found && (entry = getmntent(file));)
+        found = strcmp(entry->mnt_fsname, source) == 0 && is_for_boot(entry) &&
+                resolve_path(entry->mnt_dir, listed, &error) == OK && strcmp(listed, dir) == 0;
+    if (file)
+        endmntent(file);
+    return found;
+}
+
+void fstab_protect(const char *source, const char *where)
+{
+    char dir[HOME_PATH_MAX];
+    struct store_error error;
+    if (geteuid() != 0 || resolve_path(where, dir, &error) != OK ||
+        !is_mounted_at_boot(source, dir))
+        return;
+    protect(dir);
+    warn_of_hidden_files(dir);
 }
 
 int fstab_mount(const struct cell_home *home, const struct mount_start *start, const char *where)
@@ -213,12 +288,8 @@ int fstab_mount(const struct cell_home *home, const struct mount_start *start, c
         code = mount_now(&line);
     if (code == EXIT_DONE && find_line(&line) == LINE_ABSENT)
         code = append(&line);
-    const int failure = code == EXIT_DONE ? make_immutable(line.dir) : 0;
-    if (failure)
-        (void)complain(
-            "warning: the directory below the mount cannot be made immutable (%s), so programs can "
-            "write into it at boot. Give their services RequiresMountsFor=%s",
-            strerror(failure), line.dir);
+    if (code == EXIT_DONE)
+        protect(line.dir);
     if (code == EXIT_DONE && unit_manager_runs() &&
         !run((const char *const[]){"systemctl", "daemon-reload", NULL}))
         code = complain("systemd has not read the new line; run: systemctl daemon-reload");

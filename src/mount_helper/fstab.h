@@ -16,4 +16,7 @@ int fstab_check(const struct cell_home *home, const struct mount_start *start, c
  * directory below the mount becomes immutable. */
 int fstab_mount(const struct cell_home *home, const struct mount_start *start, const char *where);
 
+/* If /etc/fstab mounts `source` there at boot, the directory below the mount becomes immutable. */
+void fstab_protect(const char *source, const char *where);
+
 #endif

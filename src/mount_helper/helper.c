@@ -25,6 +25,7 @@
 #include "io/json.h"
 #include "io/os/clock.h"
 #include "mount_helper/background.h"
+#include "mount_helper/fstab.h"
 #include "mount_helper/joined.h"
 #include "mount_helper/noted.h"
 #include "mount_helper/options.h"
@@ -406,6 +407,8 @@ int mount_helper(int argc, char **argv)
         return umount_helper(argc, argv);
     int code = asked_parse(argc, argv, &asked, &done);
     know_home();
+    if (code == EXIT_DONE && !done && !asked.remount && !asked.fake)
+        fstab_protect(asked.source, asked.dir);
     if (code == EXIT_DONE && !done)
         code = asked.remount            ? remount(&asked)
                : asked.source[0] == '/' ? mount_of_home(&asked)

@@ -111,10 +111,18 @@ class Boot(cell.Case):
             ln -sf "$0" /sbin/mount.pactfs
             "$0" mount v work --fstab; "$0" umount work
             if touch work/early; then exit 1; fi
-            mount "$PWD/work"; touch work/late; "$0" umount work"""
+            mount "$PWD/work"; touch work/late; "$0" umount work
+            mkdir own unlisted manual; touch own/hidden
+            echo "cell/missing $PWD/own pactfs _netdev 0 0" >>/etc/fstab
+            echo "cell/v $PWD/manual pactfs _netdev,noauto 0 0" >>/etc/fstab
+            if mount "$PWD/own" || touch own/early; then exit 1; fi
+            mount "$PWD/manual"; "$0" umount manual
+            mount -t pactfs cell/v unlisted; "$0" umount unlisted
+            rmdir manual unlisted"""
         done = subprocess.run(['unshare', '--mount', 'sh', '-ec', script, os.path.abspath(PACTFS)], cwd=self.top, env=self.environment(),
                               capture_output=True, text=True, timeout=cell.PATIENCE_S, check=False)
         self.assertEqual((done.returncode, 'not permitted' in done.stderr), (0, True), done.stderr)
+        self.assertEqual(re.findall(r'hides the files .*/(\w+), such as (\w+)', done.stderr), [('own', 'hidden')])
 
     def test_power(self):
         self.cell_of(3)
