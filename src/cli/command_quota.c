@@ -15,6 +15,7 @@
 #include "admin/cell_client.h"
 #include "admin/next_command.h"
 #include "admin/own_grants.h"
+#include "admin/wait.h"
 #include "cli/cli.h"
 #include "cli/ids.h"
 #include "cli/inode_paths.h"
@@ -28,6 +29,10 @@
 
 #define VALUE_MAX 65536u
 #define DEEP_MOST 2048u /* directories in each other */
+
+#define COUNT_POLL_MS    20u
+#define COUNT_TELL_MS    2000u
+#define COUNT_STALLED_MS 600000u /* the count may wait for a silent client, or for another count */
 
 static int explain_errno(const struct quota_place *place, int number, enum grant_need need)
 {
@@ -55,6 +60,17 @@ static int explain_errno(const struct quota_place *place, int number, enum grant
     default:
         return complain("%s: %s", place->path, strerror(number));
     }
+}
+
+/* Returns an errno; ENODATA: the account has no record. */
+static int read_account(const struct quota_place *place, const char *name,
+                        struct quota_report *report)
+{
+    char value[QUOTA_TEXT_MAX];
+    const ssize_t len = quota_place_get(place, name, value, sizeof value);
+    if (len < 0)
+        return errno;
+    return quota_read((struct bytes){(const uint8_t *)value, (size_t)len}, report) ? 0 : EPROTO;
 }
 
 /* --- whom --- */
@@ -146,6 +162,29 @@ static bool check_wish(const struct arguments *arguments, const struct quota_wis
     return false;
 }
 
+/* A quota can be exceeded until the existing files are counted. */
+static int await_count(const struct arguments *arguments, const struct quota_place *place,
+                       const char *name)
+{
+    struct quota_report now = {.counted = 0};
+    int number = 0;
+    for (struct wait wait = {.interval_ms = COUNT_POLL_MS, .silence_ms = COUNT_STALLED_MS};
+         !number && wait_next(&wait);) {
+        const struct quota_report before = now;
+        number = read_account(place, name, &now);
+        if (!number && now.counted == 100)
+            return EXIT_DONE;
+        if (now.counted != before.counted || now.used_files != before.used_files)
+            wait_heard(&wait);
+        if (wait_announce(&wait, COUNT_TELL_MS))
+            (void)complain("waiting until the existing files are counted. If you interrupt this "
+                           "command, the count continues");
+    }
+    return complain("the quota is set, but not known to be in force: %s. See: %s",
+                    number ? strerror(number) : "the count of the existing files makes no progress",
+                    NEXT_COMMAND(arguments, .command = "quota show"));
+}
+
 static int set(const struct arguments *arguments, const struct quota_place *place)
 {
     char name[QUOTA_NAME_MAX], value[QUOTA_TEXT_MAX];
@@ -166,9 +205,10 @@ static int set(const struct arguments *arguments, const struct quota_place *plac
                             "See: pactfs node list");
         return explain_errno(place, number, NEED_NO_SQUASH);
     }
-    if (option_given(arguments, "--json"))
+    code = await_count(arguments, place, name);
+    if (code == EXIT_DONE && option_given(arguments, "--json"))
         print_json(json_pack("{s:b}", "ok", 1));
-    return EXIT_DONE;
+    return code;
 }
 
 static int remove_limit(const struct arguments *arguments, const struct quota_place *place)
@@ -265,15 +305,11 @@ static void add(struct listing *l, const struct quota_report *r)
 /* One account, if it has a record. Returns an errno; ENODATA: there is none. */
 static int add_one(struct listing *l, const char *name)
 {
-    char value[QUOTA_TEXT_MAX];
-    struct quota_report report;
-    ssize_t len = quota_place_get(l->place, name, value, sizeof value);
-    if (len < 0)
-        return errno;
-    if (!quota_read((struct bytes){(const uint8_t *)value, (size_t)len}, &report))
-        return EPROTO;
-    add(l, &report);
-    return 0;
+    struct quota_report report = {.counted = 0};
+    const int number = read_account(l->place, name, &report);
+    if (!number)
+        add(l, &report);
+    return number;
 }
 
 /* One part of all accounts, and what to ask for next: "" at the end. */

@@ -89,6 +89,15 @@ class Quota(volume.Case):
         self.counted(self.mount)
         self.assertIn('no quotas', self.good('quota', 'show', self.mount))
 
+    def test_a_quota_is_in_force_when_the_command_returns(self):
+        os.mkdir(self.path('full'))
+        for i in range(3000):
+            os.mkdir(self.path('full', str(i)))
+        for words in (self.path('full'),), (self.mount, '--group', str(os.getegid())):
+            self.good('quota', 'set', *words, '--files', '3001')
+            self.fails(errno.EDQUOT, os.mkdir, self.path('full', 'more'))
+            self.good('quota', 'delete', *words)
+
     def test_df_shows_the_tightest_limit(self):
         def df(*names):
             space = os.statvfs(self.path(*names))
