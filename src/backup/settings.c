@@ -66,6 +66,19 @@ static json_t *collect_labels(const struct place *place, struct text *omitted)
     return labels;
 }
 
+/* NULL also if the volume is not in the tree. */
+static json_t *collect_path(const struct place *place, struct text *omitted)
+{
+    if (!place->of_cell)
+        return NULL;
+    json_auto_t *answer =
+        ask_cell(place, cell_request("volume-show", "volume", volume_key(&place->id)));
+    if (!answer_ok(answer))
+        text_add(omitted, " It lacks the path: %s", answer_text(answer, "error"));
+    const char *path = json_get_string(answer, "path");
+    return path ? json_string(path) : NULL;
+}
+
 static json_t *describe_quota(const struct quota_report *r)
 {
     const struct quota_terms *terms = &r->terms;
@@ -137,8 +150,8 @@ json_t *settings_collect(const struct place *place, struct source *source, struc
     json_t *contract = contract_of_place(place, &why);
     if (!contract)
         text_add(omitted, " It lacks the contract: %s", why.text);
-    return allocated(
-        json_pack("{s:o*, s:o*, s:o*}", "contract", contract, "labels", labels, "quotas", quotas));
+    return allocated(json_pack("{s:o*, s:o*, s:o*, s:o*}", "contract", contract, "labels", labels,
+                               "quotas", quotas, "path", collect_path(place, omitted)));
 }
 
 /* --- applying --- */

@@ -2,7 +2,7 @@
  *
  * settings.h: what a backup holds beside files, as JSON in its first record:
  *
- *     {"contract": TEXT, "labels": {KEY: VALUE},
+ *     {"contract": TEXT, "labels": {KEY: VALUE}, "path": in the cell's tree, if it is there,
  *      "quotas": [{"type": "user" | "group" | "directory", "id": N, "bytes": N, "files": N,
  *                  and perhaps "soft_bytes", "soft_files", "grace_ms", "history_bytes"}]}
  *

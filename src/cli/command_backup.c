@@ -412,7 +412,7 @@ static int restore_from(const struct arguments *arguments, struct chain *chain,
                         option_given(arguments, "--create") ? " without --create" : "");
     if (err != OK)
         return complain_error(&error, err);
-    settings_lost |= applies && restore_volume_finish(&r) != EXIT_DONE;
+    settings_lost |= applies && restore_volume_finish(arguments, &r) != EXIT_DONE;
     bool metadata_lost = r.strangers || r.attributes;
     print_restored(arguments, &r, !r.troubles && !metadata_lost && !settings_lost && !newer);
     if (r.troubles)

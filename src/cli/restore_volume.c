@@ -12,6 +12,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "admin/hint.h"
 #include "admin/resolve.h"
 #include "admin/wait.h"
 #include "backup/settings.h"
@@ -161,10 +162,43 @@ int restore_volume_begin(const struct arguments *arguments, struct restore *r, b
     return contract != EXIT_DONE ? contract : labels;
 }
 
-int restore_volume_finish(const struct restore *r)
+/* The volume's name is the path that it has by default. */
+static bool has_chosen_path(const json_t *volume)
+{
+    const char *path = json_get_string(volume, "path");
+    return path && strcmp(path, answer_text(volume, "name")) != 0;
+}
+
+/* After the files, because the path may put mount points of inner volumes into this one. It is no
+ * failure if the path is taken, as when a copy is restored beside the original. */
+static void apply_path(const struct arguments *arguments, const char *path, const char *dir)
+{
+    struct place place;
+    struct cell_home *home = path && backup_place_mounted(dir, &place) && place.of_cell
+                                 ? cell_home_at(place.home)
+                                 : NULL;
+    if (!home)
+        return;
+    json_auto_t *volume = cell_ask_patiently(
+        home, cell_request("volume-show", "volume", volume_key(&place.id)), CELL_ASK_MS);
+    const char *name = answer_text(volume, "name");
+    free(home);
+    if (strcmp(answer_text(volume, "path"), path) == 0)
+        return;
+    if (!answer_ok(volume) || has_chosen_path(volume) ||
+        run_command(arguments, place.home,
+                    (const char *[]){"volume", "set", "--path", path, "--", name, NULL}) !=
+            EXIT_DONE)
+        (void)complain("warning: the volume has not got the backup's path. To put it there later: "
+                       "pactfs volume set %s --path %s",
+                       place.volume, shell_word(path));
+}
+
+int restore_volume_finish(const struct arguments *arguments, const struct restore *r)
 {
     json_t *settings = settings_of(r);
     int code = settings_apply_quotas(settings, &r->chain->tree, r->dir);
+    apply_path(arguments, json_get_string(settings, "path"), r->dir);
     json_decref(settings);
     return code;
 }

@@ -18,10 +18,10 @@ struct arguments;
 /* With --create: makes the volume with the backup's contract, and mounts it at restore->dir,
  * unless it is mounted there and is empty or holds this restore, unfinished. */
 int restore_volume_create(const struct arguments *arguments, struct restore *restore);
-/* Contract and labels come before the files, and quotas after them: usage may exceed a quota.
- * *applies: see RV1; restore_volume_finish is to follow. */
+/* Contract and labels come before the files, and quotas and the path after them: usage may exceed a
+ * quota. *applies: see RV1; restore_volume_finish is to follow. */
 int restore_volume_begin(const struct arguments *arguments, struct restore *restore, bool *applies);
-int restore_volume_finish(const struct restore *restore);
+int restore_volume_finish(const struct arguments *arguments, const struct restore *restore);
 /* In place of all of that, and of restore_run. */
 int restore_dry_run(const struct arguments *arguments, struct restore *restore);
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""A backup brings back a volume's contract, quotas and labels. Dry runs of backup and restore change nothing."""
+"""A backup brings back a volume's contract, quotas, labels and path. Dry runs of backup and restore change nothing."""
 import glob
 import os
 
@@ -68,6 +68,19 @@ class Settings(site.Case):
         self.assertIn('lacks the quotas', bound.run('backup', 'create', 'v', self.path('partial')).stderr)
         restore = 'backup', 'restore', self.path('partial'), self.path('unlimited'), '--create', 'unlimited'
         self.assertIn('lacks the quotas', node.run(*restore).stderr)
+
+    def test_path(self):
+        node, = self.cell(1)
+        target = self.path('backups')
+        node.create('v', 'replicas=1', '--path', 'home/ann')
+        node.run('backup', 'create', 'v', target)
+        said = node.run('backup', 'restore', target, self.path('copy'), '--create', 'copy').stderr
+        self.assertRegex(said, "(?s)'v' has the path home/ann already.*volume set copy --path home/ann")
+        node.run('volume', 'delete', 'v', '--yes')
+        node.create('placed', 'replicas=1', '--path', 'elsewhere')
+        self.assertIn("not got the backup's path", node.run('backup', 'restore', target, node.mount('placed')).stderr)
+        node.json('backup', 'restore', target, self.path('again'), '--create', 'again')
+        self.assertEqual([node.json('volume', 'show', name)['path'] for name in ('copy', 'placed', 'again')], ['copy', 'elsewhere', 'home/ann'])
 
     def test_local_volume_and_dry_runs(self):
         machine, where, target = self.machine('local'), self.path('mount'), self.path('backups')
