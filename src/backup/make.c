@@ -438,6 +438,9 @@ static enum err hold_state(struct making *m, struct store_error *error)
                       m->source.moment.left_out, m->place.volume);
     if (err == OK && !source_has_common_stamps(&m->source))
         err = follow_seen(m, error);
+    else if (err == OK && m->source.moment.left_out[0])
+        (void)complain("warning: the backup may lack the last changes of %s, which is silent",
+                       m->source.moment.left_out);
     if (err == OK && !backup_place_settle(&m->place))
         err = ERR_UNREACHABLE;
     if (err == OK && m->has_last)

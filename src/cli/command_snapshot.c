@@ -119,7 +119,9 @@ static const char *absent_sites(struct errand *errand, char out[BARRIER_NAMES_MA
     op->flags = FS_BEGIN_AT | FS_BEGIN_BARRIER;
     op->state_time = UINT64_MAX;
     const enum err err = errand_do(errand);
-    if (!barrier_names(errand_result(errand), out)[0] && err != OK)
+    if (!barrier_blames_sites(barrier_names(errand_result(errand), out)) && err == OK)
+        out[0] = '\0';
+    if (!out[0] && err != OK)
         (void)snprintf(out, BARRIER_NAMES_MAX, "another site");
     return out;
 }
@@ -150,8 +152,11 @@ static int pass_barrier(struct errand *errand, const char *volume, const char *n
                         may_skip ? "To leave out unreachable sites, add --skip-unreachable. " : "",
                         volume);
     }
-    if (err == OK && names[0])
+    if (err == OK && barrier_blames_sites(names))
         (void)complain("warning: the snapshot lacks what was changed at %s during the outage",
+                       names);
+    else if (err == OK && names[0])
+        (void)complain("warning: the snapshot may lack the last changes of %s, which is silent",
                        names);
     return err == OK ? EXIT_DONE : refused(errand, volume, name, err);
 }

@@ -153,7 +153,7 @@ class Bound(site.Case):
         self.trusted = self.admin.mount('v')
         self.plant(self.trusted)
         self.desk = self.machine('desk')
-        self.desk.run('join', self.admin.invite('--client', '--uid', USER), self.desk.home)
+        self.desk.run('join', self.admin.invite('--client', '--uid', USER), self.desk.home, '--name', 'desk')
         self.bound = self.desk.mount('v')
 
     @staticmethod
@@ -262,6 +262,20 @@ class Bound(site.Case):
         finally:
             signal_all(self.desk.mount_pids(), signal.SIGCONT)
         self.assertEqual(outcome(os.listdir, f'{self.bound}/project'), 'EACCES')
+
+    def test_a_snapshot_names_the_client_whose_changes_it_lacks(self):
+        self.begin('failover=600ms')
+        pids, names = self.desk.mount_pids(), {f'd{number}' for number in range(200)}
+        with as_user():
+            for name in names:
+                os.mkdir(f'{self.bound}/home/{name}')
+        signal_all(pids, signal.SIGSTOP)
+        try:
+            said = self.admin.run('snapshot', 'create', 'v', 'now').stderr
+            if names - set(os.listdir(f'{self.trusted}/.snapshots/now/home')):  # unless the client was quick enough to send all
+                self.assertIn('may lack the last changes of the client desk', said)
+        finally:
+            signal_all(pids, signal.SIGCONT)
 
     def test_unsent_changes_survive_a_crash_and_a_failover(self):
         self.begin(nodes=3)

@@ -6,7 +6,8 @@
  *
  * A request whose barrier cannot be passed ends with TIMEOUT, and its result's `value` names the
  * client or site, for people. An unreachable site fails only a snapshot that lacks
- * FS_SNAPSHOT_SKIPS_SITES. After a success, `value` names the sites that were left out.
+ * FS_SNAPSHOT_SKIPS_SITES. After a success, `value` names the sites, or a bound client, that were
+ * left out.
  */
 #ifndef PACTFS_REPLICA_BARRIER_H
 #define PACTFS_REPLICA_BARRIER_H

@@ -13,7 +13,8 @@
  *   BX2  It fails if a session that may have unsent changes stays silent, or is suspended or ended
  *        meanwhile. One whose grace period was over before is no obstacle: no reader waits for it.
  *   BX3  A client with a hoard may disconnect at any time, so it fails no barrier. Nor does a bound
- *        one, which could otherwise prevent every snapshot. It is awaited for the hold (bound.h).
+ *        one, which could otherwise prevent every snapshot. It is awaited for the hold (bound.h),
+ *        and then named.
  *   BX4  A replica that is not open grants no lease, and makes only those changes that were
  *        answered under exclusive leases which are still out.
  */
@@ -34,11 +35,24 @@ static void name_peer(const struct clients *c, uint32_t peer, char out[RM_MACHIN
 
 /* --- clients --- */
 
+static void name_machine(struct clients *c, const struct session *session,
+                         char out[RM_MACHINE_NAME])
+{
+    memcpy(out, session->footprint.machine, RM_MACHINE_NAME);
+    if (!out[0] && !session->asker)
+        name_peer(c, session->from, out);
+}
+
 static void blame(struct clients *c, const struct session *session)
 {
-    memcpy(c->barriers.client, session->footprint.machine, sizeof c->barriers.client);
-    if (!c->barriers.client[0] && !session->asker)
-        name_peer(c, session->from, c->barriers.client);
+    name_machine(c, session, c->barriers.client);
+}
+
+/* BX3 */
+static void omit(struct clients *c, const struct session *session)
+{
+    c->barriers.omitted.at = c->leases.recalls;
+    name_machine(c, session, c->barriers.omitted.client);
 }
 
 static bool may_have_unsent(const struct session *session)
@@ -49,9 +63,12 @@ static bool may_have_unsent(const struct session *session)
 /* BX2, BX3 */
 void barriers_lose(struct clients *c, const struct session *session)
 {
-    if (session->write_back.hoards || session->bound.is_bound || session->absence.evicted ||
-        !may_have_unsent(session))
+    if (session->write_back.hoards || session->absence.evicted || !may_have_unsent(session))
         return;
+    if (session->bound.is_bound) {
+        omit(c, session);
+        return;
+    }
     c->barriers.lost_at = c->leases.recalls;
     blame(c, session);
 }
@@ -62,9 +79,13 @@ static enum flush flush(struct clients *c, struct session *session,
     struct write_back *w = &session->write_back;
     if (!may_have_unsent(session))
         w->flushed = c->leases.recalls;
-    if (w->flushed >= barrier->recall || grace_has_run_out(c, session) ||
-        bound_has_held(c, session, barrier->began_ns) || MUTANT(barrier_skips_clients))
+    if (w->flushed >= barrier->recall || MUTANT(barrier_skips_clients))
         return FLUSH_DONE;
+    if (grace_has_run_out(c, session) || bound_has_held(c, session, barrier->began_ns)) {
+        if (session->bound.is_bound)
+            omit(c, session);
+        return FLUSH_DONE;
+    }
     enum flush state = w->presence == AWAY ? FLUSH_UNDER_WAY : FLUSH_SILENT;
     if (w->presence == PRESENT)
         state = client_leases_flush(c, session);
@@ -142,9 +163,8 @@ static struct bytes name_sites(struct call *call, const struct barrier_sites *si
     return bytes_from(line.buf);
 }
 
-static struct bytes name_client(struct call *call)
+static struct bytes name_client(struct call *call, const char *name)
 {
-    const char *name = call->clients->barriers.client;
     char *text = arena_alloc(&call->reply, BARRIER_NAMES_MAX);
     (void)snprintf(text, BARRIER_NAMES_MAX, "%s%s", name[0] ? "the client " : "a client", name);
     return bytes_from(text);
@@ -179,7 +199,7 @@ static enum err pass(struct call *call)
     struct barrier_sites sites = {.count = 0};
     const enum err of_clients = barrier_flush_clients(c, barrier, call->session);
     if (of_clients == ERR_TIMEOUT) {
-        call->barrier.left_out = name_client(call);
+        call->barrier.left_out = name_client(call, c->barriers.client);
         return of_clients;
     }
     const enum err of_sites =
@@ -187,6 +207,8 @@ static enum err pass(struct call *call)
     const enum err err = of_sites != OK ? of_sites : of_clients;
     if (err != ERR_AGAIN && sites.count)
         call->barrier.left_out = name_sites(call, &sites);
+    else if (err == OK && c->barriers.omitted.at >= barrier->recall)
+        call->barrier.left_out = name_client(call, c->barriers.omitted.client);
     return err == OK && sites.count && needs_all_sites(&call->request.op) ? ERR_TIMEOUT : err;
 }
 

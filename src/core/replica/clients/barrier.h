@@ -22,6 +22,10 @@ enum admission {
 struct barriers {
     uint64_t lost_at;             /* the last recall before a session was last given up; or 0 */
     char client[RM_MACHINE_NAME]; /* the cause of the last failure; may be empty */
+    struct {
+        uint64_t at; /* as lost_at */
+        char client[RM_MACHINE_NAME];
+    } omitted; /* BX3: the bound client that was last left out */
     enum admission admission;
 };
 
