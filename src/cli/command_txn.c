@@ -250,15 +250,6 @@ static void report_originals(const struct txn_returned *returned)
         complain(
             "some of them are private now, because you cannot set their group or ACL, such as %s",
             returned->narrowed);
-    if (returned->refused[0])
-        complain("mv was refused (it says 'Too many open files'): a transaction of a user other "
-                 "than root cannot keep the group or ACL of %s, so more users might get access. "
-                 "Move it outside the transaction",
-                 returned->refused);
-    if (returned->exposed[0])
-        complain("the command has read and deleted files whose group or ACL a copy in the "
-                 "transaction cannot have, such as %s. If it copied them, check who has access now",
-                 returned->exposed);
 }
 
 static bool may_succeed_again(enum mounting_outcome outcome)

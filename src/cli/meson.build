@@ -42,6 +42,7 @@ cli_sources += files(
   'txn/holder.c',
   'txn/inherited.c',
   'txn/input.c',
+  'txn/lost_rights.c',
   'txn/mv_operands.c',
   'txn/namespaces.c',
   'txn/originals.c',

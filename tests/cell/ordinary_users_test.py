@@ -12,6 +12,7 @@ from harness import case, cell, supervisor, users
 from harness.processes import PACTFS, PATIENCE_S, free_port, run
 
 ANN, BOB, TEAM = 1001, 1002, 2000
+DENIES_BOB = struct.pack('<I' + 'HHi' * 5, 2, 1, 6, -1, 2, 0, BOB, 4, 0, -1, 0x10, 6, -1, 0x20, 4, -1)
 
 
 def read(path):
@@ -92,6 +93,18 @@ class OwnMount(Users):
             test $(stat -c %g m/team/file) = {TEAM}""", groups=[TEAM])
         self.assertEqual(re.findall(r'not atomic: (.*?), .* m/(\w+) --overwrite --at', said), [('on your own mount', 'team')], said)
         self.assertEqual(said.count('not atomic'), 1, said)
+
+    def test_a_copy_that_loses_its_group_does_not_commit(self):
+        daemon = 1  # it has a name, and its group is not the one that stands for all unmapped ones
+        said = self.sh(daemon, f"""cd; trap 'pactfs down --force --yes' EXIT
+            pactfs init --listen 127.0.0.1:{free_port()}; pactfs volume create v replicas=1; pactfs mount v m
+            mkdir -m 750 dir; echo x | tee team own > open; chmod 640 team own; chmod 644 open; chgrp {TEAM} dir team open
+            for command in 'cp -p team m' 'cp -a dir m' 'mv team m' 'sed -i s/x/y/ team'; do
+                pactfs txn m -- sh -c "$command; true" || echo "code $?"
+            done
+            test -z "$(ls m)"; test $(stat -c %g team) = {TEAM} -o $(stat -c %a team) = 600
+            pactfs txn m -- cp -p open own m; test $(stat -c %a m/own) = 640""", groups=[TEAM])
+        self.assertEqual(len(re.findall(r'rolled back: \S+ cannot get its group.*\ncode 1\n', said)), 4, said)
 
 
 class RootsMount(Users):
@@ -253,9 +266,8 @@ class RootsMount(Users):
                     for path in (f'{home}/t/{name}' for name in os.listdir(f'{home}/t'))}
 
         ann(f'mkdir ~/t; cd ~/t; mkdir dir; echo x | tee team open > denied; chgrp {TEAM} team open dir; chmod 660 team; chmod 644 open; chmod 755 dir')
-        acl = struct.pack('<I' + 'HHi' * 5, 2, 1, 6, -1, 2, 0, BOB, 4, 0, -1, 0x10, 6, -1, 0x20, 4, -1)
-        os.setxattr(f'{home}/t/denied', 'system.posix_acl_access', acl)
-        os.setxattr(f'{home}/t', 'system.posix_acl_default', acl)  # which no file may inherit on its return
+        os.setxattr(f'{home}/t/denied', 'system.posix_acl_access', DENIES_BOB)
+        os.setxattr(f'{home}/t', 'system.posix_acl_default', DENIES_BOB)  # which no file may inherit on its return
         before = state()
         self.assertIn('put back: 2', ann("pactfs txn m -- sh -c 'mv ~/t/open ~/t/dir m/ann && exit 9'", 9))
         self.assertEqual(state(), before)
@@ -263,15 +275,28 @@ class RootsMount(Users):
         self.assertEqual(state(), before)
         self.assertEqual(ann('stat -c %a ~/t; chmod 700 ~/t'), '500\n')
 
-        for name in 't', 't/team', 't/denied':
-            self.assertIn(f'cannot keep the group or ACL of {home}/{name},', ann(f'pactfs txn m -- mv ~/{name} m/ann', 1))
+        for name in 't', 't/denied':
+            self.assertRegex(ann(f'pactfs txn m -- mv ~/{name} m/ann', 1), r'rolled back: \S+/m/ann/\S+ cannot get its ACL')
         self.assertEqual((state(), ann('ls m/ann')), (before, ''))
 
         ann('umask 027; echo x > ~/foreign')
         os.chown(f'{home}/foreign', ANN, BOB)
         self.assertIn('private now', ann("pactfs txn m -- sh -c 'mv ~/foreign m/ann && exit 9'", 9))
         self.assertEqual(ann('stat -c %a ~/foreign'), '600\n')
-        self.assertIn('check who has access', ann(f'CODE=0 pactfs txn m -- {move}'))
+
+    def test_copies_keep_their_groups_or_do_not_commit(self):
+        self.cell_of(2)
+        self.homes([])
+        self.pactfs('volume', 'create', 'other', 'replicas=2')
+        users.home_of(ANN, self.mount(self.nodes[0], 'other', 'o').where + '/ann')
+        self.sh(ANN, f'cd m/ann; mkdir -m 750 dir; echo x | tee team > denied; chmod 640 team; chgrp {TEAM} dir team', groups=[TEAM])
+        os.setxattr(f'{self.top}/m/ann/denied', 'system.posix_acl_access', DENIES_BOB)
+        script = 'cp -p m/ann/team o/ann/copy; sed -i s/x/y/ m/ann/team; mv m/ann/team m/ann/dir o/ann'
+        self.sh(ANN, f'pactfs txn m o -- sh -ec "{script}"', groups=[TEAM])
+        self.assertEqual({self.owner(f'{self.top}/o/ann/{name}') for name in ('copy', 'team', 'dir')}, {(ANN, TEAM)})
+        for command in 'mv m/ann/denied o/ann', 'cp -p m/ann/denied o/ann', 'cp -p m/ann/denied ~':
+            self.assertIn('/denied cannot get its ACL', self.sh(ANN, f'pactfs txn m o -- sh -c "{command}; true"', code=1))
+        self.assertEqual(self.sh(ANN, 'ls m/ann o/ann | grep -c denied; stat -c %a ~/denied'), '1\n600\n')
 
     def test_overwriting_is_atomic(self):
         """The files keep a group and an ACL, which a transaction's own namespace cannot name."""

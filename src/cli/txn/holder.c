@@ -21,12 +21,10 @@ _Noreturn static void serve(struct txn_originals *originals, int channel,
 {
     struct question question;
     while (TEMP_FAILURE_RETRY(recv(channel, &question, sizeof question, 0)) == sizeof question) {
-        const bool may = txn_originals_hold(originals, question.asker, question.thread, out);
+        const bool may = txn_originals_hold(originals, question.asker, question.thread);
         (void)send(channel, &may, sizeof may, MSG_NOSIGNAL);
     }
-    if (end->outcome == TRANSACTION_COMMITTED)
-        txn_originals_find_exposed(originals, out);
-    else
+    if (end->outcome != TRANSACTION_COMMITTED)
         txn_originals_restore(originals, out);
     _exit(0);
 }

@@ -9,9 +9,16 @@
 #include <sched.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/socket.h>
 #include <unistd.h>
+
+#include "core/base/text.h"
+#include "io/whole_file.h"
+
+#define GROUPS_MOST 340u /* lines of a gid_map */
 
 static bool write_text(const char *path, const char *text)
 {
@@ -22,13 +29,41 @@ static bool write_text(const char *path, const char *text)
     return good;
 }
 
+static bool has_group_map(void)
+{
+    char *map = whole_file_read("/proc/self/gid_map", NULL);
+    const bool has = map && map[0];
+    free(map);
+    return has;
+}
+
 static bool map_user(uid_t uid, gid_t gid)
 {
     char users[64], groups[64];
     (void)snprintf(users, sizeof users, "%u %u 1", uid, uid);
     (void)snprintf(groups, sizeof groups, "%u %u 1", gid, gid);
-    return write_text("/proc/self/setgroups", "deny") && write_text("/proc/self/uid_map", users) &&
-           write_text("/proc/self/gid_map", groups);
+    return write_text("/proc/self/uid_map", users) &&
+           (has_group_map() || (write_text("/proc/self/setgroups", "deny") &&
+                                write_text("/proc/self/gid_map", groups)));
+}
+
+void txn_namespaces_map_groups(pid_t pid, int socket, gid_t primary)
+{
+    gid_t groups[GROUPS_MOST];
+    socklen_t size = sizeof groups;
+    char setgroups[48], gid_map[48];
+    struct text map = {0};
+    if (getsockopt(socket, SOL_SOCKET, SO_PEERGROUPS, groups, &size) != 0)
+        return;
+    text_add(&map, "%u %u 1\n", primary, primary);
+    for (size_t i = 0; i < size / sizeof *groups; i++) /* they are sorted */
+        if (groups[i] != primary && (!i || groups[i] != groups[i - 1]))
+            text_add(&map, "%u %u 1\n", groups[i], groups[i]);
+    (void)snprintf(setgroups, sizeof setgroups, "/proc/%d/setgroups", pid);
+    (void)snprintf(gid_map, sizeof gid_map, "/proc/%d/gid_map", pid);
+    if (write_text(setgroups, "deny")) /* a group may be what shuts the user out */
+        (void)write_text(gid_map, text_string(&map));
+    text_free(&map);
 }
 
 enum err txn_namespaces_refuse(struct store_error *error, int failure)

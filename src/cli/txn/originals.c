@@ -5,12 +5,9 @@
 #include "cli/txn/originals.h"
 
 #include <dirent.h>
-#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/posix_acl.h>
-#include <linux/posix_acl_xattr.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -67,50 +64,7 @@ void txn_originals_add_view(struct txn_originals *originals, const char *point)
     clock_gettime(CLOCK_REALTIME_COARSE, &originals->began);
 }
 
-/* --- what a user namespace cannot copy --- */
-
-static bool acl_names_others(const char *path, const char *name)
-{
-    struct posix_acl_xattr_entry entry;
-    char *acl = allocated(malloc(XATTR_SIZE_MAX));
-    const ssize_t size = getxattr(path, name, acl, XATTR_SIZE_MAX);
-    bool found = false;
-    for (size_t at = sizeof(struct posix_acl_xattr_header);
-         !found && (ssize_t)(at + sizeof entry) <= size; at += sizeof entry) {
-        memcpy(&entry, acl + at, sizeof entry);
-        found = (le16toh(entry.e_tag) == ACL_USER && le32toh(entry.e_id) != geteuid()) ||
-                (le16toh(entry.e_tag) == ACL_GROUP && le32toh(entry.e_id) != getegid());
-    }
-    free(acl);
-    return found;
-}
-
-/* Does it matter for access which group the file has? */
-static bool group_matters(const struct original *file)
-{
-    char path[FD_PATH_MAX];
-    return (file->st.st_mode >> 3 & 7) != (file->st.st_mode & 7) ||
-           getxattr(fd_path(file->fd, path), ACCESS_ACL, NULL, 0) > 0;
-}
-
-/* TO5. Root has no user namespace. Any copy loses a group that the user is not in. */
-static bool copy_is_exposed(const struct original *file)
-{
-    char path[FD_PATH_MAX];
-    const gid_t group = file->st.st_gid;
-    fd_path(file->fd, path);
-    return geteuid() != 0 &&
-           ((group != getegid() && group_member(group) && group_matters(file)) ||
-            acl_names_others(path, ACCESS_ACL) || acl_names_others(path, DEFAULT_ACL));
-}
-
 /* --- holding --- */
-
-/* Through the operands of one mv. */
-struct walk {
-    struct txn_originals *originals;
-    struct txn_returned *out;
-};
 
 static bool is_view(const struct txn_originals *originals, dev_t device)
 {
@@ -238,10 +192,10 @@ static bool hold_open_files(struct txn_originals *originals, uint32_t thread, bo
     return held;
 }
 
-static bool hold_tree(struct walk *walk, char path[PATH_MAX], struct identity parent);
+static bool hold_tree(struct txn_originals *originals, char path[PATH_MAX], struct identity parent);
 
 /* mv cannot copy a directory that cannot be listed, and deletes nothing then. */
-static bool hold_entries(struct walk *walk, char path[PATH_MAX], struct identity id)
+static bool hold_entries(struct txn_originals *originals, char path[PATH_MAX], struct identity id)
 {
     const size_t len = strlen(path);
     bool held = true;
@@ -252,15 +206,14 @@ static bool hold_entries(struct walk *walk, char path[PATH_MAX], struct identity
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
             held = (size_t)snprintf(path + len, PATH_MAX - len, "/%s", entry->d_name) <
                        PATH_MAX - len &&
-                   hold_tree(walk, path, id);
+                   hold_tree(originals, path, id);
     closedir(dir);
     return held;
 }
 
 /* TO4. One that was held before may have been renamed or changed since. */
-static bool hold_tree(struct walk *walk, char path[PATH_MAX], struct identity parent)
+static bool hold_tree(struct txn_originals *originals, char path[PATH_MAX], struct identity parent)
 {
-    struct txn_originals *originals = walk->originals;
     struct statx st;
     if (path_in_views(&originals->view_points, path) ||
         !examine(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, &st))
@@ -272,11 +225,7 @@ static bool hold_tree(struct walk *walk, char path[PATH_MAX], struct identity pa
     file->path = allocated(strdup(path));
     file->parent = parent;
     (void)fstat(file->fd, &file->st);
-    if (copy_is_exposed(file)) {
-        (void)snprintf(walk->out->refused, sizeof walk->out->refused, "%.1000s", path);
-        return false;
-    }
-    return !S_ISDIR(st.stx_mode) || hold_entries(walk, path, file->id);
+    return !S_ISDIR(st.stx_mode) || hold_entries(originals, path, file->id);
 }
 
 static bool hold_operand(void *ctx, char path[PATH_MAX])
@@ -287,28 +236,18 @@ static bool hold_operand(void *ctx, char path[PATH_MAX])
     return !examine(AT_FDCWD, above, 0, &st) || hold_tree(ctx, path, inode_of(&st));
 }
 
-bool txn_originals_hold(struct txn_originals *originals, uint32_t attempt, uint32_t thread,
-                        struct txn_returned *out)
+bool txn_originals_hold(struct txn_originals *originals, uint32_t attempt, uint32_t thread)
 {
-    struct walk walk = {originals, out};
     struct mv_run run;
     if (!originals->knows_views)
         prepare(originals, attempt, thread);
     const bool by_mv = mv_run_of(thread, &run);
     if (by_mv && !hash_find(&originals->runs, run_shape, &run)) {
-        if (!mv_each_operand(&run, &originals->view_points, hold_operand, &walk))
+        if (!mv_each_operand(&run, &originals->view_points, hold_operand, originals))
             return false;
         (void)hash_add(&originals->runs, run_shape, &run, NULL);
     }
     return hold_open_files(originals, thread, by_mv) || !by_mv;
-}
-
-void txn_originals_find_exposed(const struct txn_originals *originals, struct txn_returned *out)
-{
-    const struct original *files = originals->files.entries;
-    for (uint32_t i = 0; i < originals->files.count && !out->exposed[0]; i++)
-        if (is_deleted(&files[i]) && copy_is_exposed(&files[i]))
-            (void)snprintf(out->exposed, sizeof out->exposed, "%s", files[i].path);
 }
 
 /* --- putting back --- */
@@ -331,6 +270,14 @@ static int make_parents(char *path, const struct stat *file, char **name, uint32
         dir = next;
     }
     return dir;
+}
+
+/* Does it matter for access which group the file has? */
+static bool group_matters(const struct original *file)
+{
+    char path[FD_PATH_MAX];
+    return (file->st.st_mode >> 3 & 7) != (file->st.st_mode & 7) ||
+           getxattr(fd_path(file->fd, path), ACCESS_ACL, NULL, 0) > 0;
 }
 
 /* Also removes one that `to` has inherited from its directory. */

@@ -11,8 +11,6 @@
  *        the command's user.
  *   TO4  Before mv creates anything in the transaction, all that its operands name outside is held,
  *        of every type, with the trees below.
- *   TO5  mv creates nothing if its copy of an operand could be open to more users than the
- *        original, because the command's user namespace cannot name the group or an ID in the ACL.
  */
 #ifndef PACTFS_CLI_TXN_ORIGINALS_H
 #define PACTFS_CLI_TXN_ORIGINALS_H
@@ -43,18 +41,13 @@ struct txn_returned {
     char first[1024];     /* the path of the first that failed, or else that was restored */
     int failure;          /* its errno */
     char narrowed[1024];  /* one that is back without its group or ACL, and so private; or empty */
-    char refused[1024];   /* one for which TO5 has stopped mv; or empty */
-    char exposed[1024];   /* after a commit: one as in TO5 that another program has deleted */
 };
 
 /* When an attempt begins. `point` must outlive it. */
 void txn_originals_add_view(struct txn_originals *originals, const char *point);
-/* TO1, TO4, TO5, before `thread` creates a file. `attempt` is a process in whose namespace the
+/* TO1, TO4, before `thread` creates a file. `attempt` is a process in whose namespace the
  * views are. It asks no view anything. False: the thread is moving a file, and must not go on. */
-bool txn_originals_hold(struct txn_originals *originals, uint32_t attempt, uint32_t thread,
-                        struct txn_returned *out);
-/* After a commit: sets `exposed`. */
-void txn_originals_find_exposed(const struct txn_originals *originals, struct txn_returned *out);
+bool txn_originals_hold(struct txn_originals *originals, uint32_t attempt, uint32_t thread);
 /* After an attempt that has not committed: puts back those that were deleted, and adds to `out`. */
 void txn_originals_restore(struct txn_originals *originals, struct txn_returned *out);
 

@@ -124,25 +124,46 @@ static enum err check_paths(const struct service *s)
 /* --- the child --- */
 
 /* TU2. It ends as the user, who owns the new namespaces, and cannot trace it. */
-_Noreturn static void hand_over(struct service *s)
+_Noreturn static void hand_over(struct service *s, int parent)
 {
     struct txn_message enter = {.kind = TXN_ENTER};
     struct txn_files files = {.fds[2] = s->creations[1], .count = 3};
     struct text volumes = {0};
     const uid_t uid = s->user.uid;
     const gid_t gid = s->user.gid;
+    char mapped;
     txn_places_volumes(&s->places, &volumes);
     (void)snprintf(enter.volumes, sizeof enter.volumes, "%s", text_string(&volumes));
     (void)snprintf(enter.text, sizeof enter.text, "%s", text_string(&s->covers.warnings));
-    process_keep_only((const int[]){s->channel, s->creations[1]}, 2);
+    process_keep_only((const int[]){s->channel, s->creations[1], parent}, 3);
     if (setgroups(0, NULL) != 0 || setresgid(gid, gid, gid) != 0 || setresuid(uid, uid, uid) != 0 ||
         prctl(PR_SET_DUMPABLE, 0) != 0 || unshare(CLONE_NEWUSER | CLONE_NEWNS) != 0 ||
+        write(parent, "", 1) != 1 || read(parent, &mapped, 1) != 1 ||
         (files.fds[0] = open("/proc/self/ns/user", O_RDONLY | O_CLOEXEC)) < 0 ||
         (files.fds[1] = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC)) < 0) {
         txn_namespaces_refuse(&s->end->error, errno);
         _exit(EXIT_FAILED);
     }
     _exit(txn_send(s->channel, &enter, &files) ? EXIT_DONE : EXIT_FAILED);
+}
+
+/* The child says when it has its user namespace, and waits for the groups. */
+static pid_t start_hand_over(struct service *s)
+{
+    int ends[2];
+    char unshared;
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
+        return -1;
+    const pid_t pid = fork();
+    if (pid == 0)
+        hand_over(s, ends[1]);
+    close(ends[1]);
+    if (read(ends[0], &unshared, 1) == 1) {
+        txn_namespaces_map_groups(pid, s->channel, s->user.gid);
+        (void)send(ends[0], "", 1, MSG_NOSIGNAL);
+    }
+    close(ends[0]);
+    return pid;
 }
 
 /* As TS2 of supervisor.h. */
@@ -173,9 +194,7 @@ static int stand_in(struct service *s, int start_fd)
     sigaddset(&ending, SIGTERM);
     if (read(start_fd, &start, 1) != 1 || txn_covers_enter(&s->covers, &s->end->error) != OK)
         return EXIT_FAILED;
-    const pid_t pid = fork();
-    if (pid == 0)
-        hand_over(s);
+    const pid_t pid = start_hand_over(s);
     txn_covers_free(&s->covers);
     if (pid < 0 || process_wait(pid) != 0)
         return EXIT_FAILED;

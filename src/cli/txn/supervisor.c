@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "admin/admin.h"
+#include "cli/txn/lost_rights.h"
 #include "core/base/assert.h"
 #include "core/metrics/shown.h"
 #include "io/os/clock.h"
@@ -27,6 +28,7 @@
 struct supervisor {
     struct mounting_end *end;
     struct txn_feed feed;
+    struct txn_lost_rights rights;
     int signals;
     pid_t command;
     enum { COMMAND_RUNS, BACKGROUND_RUNS, STOPPING } state;
@@ -124,14 +126,18 @@ static void on_due(struct supervisor *s)
 
 static void await_event(struct supervisor *s)
 {
-    struct pollfd events[] = {{.fd = s->signals, .events = POLLIN}, txn_feed_awaits(&s->feed)};
+    struct pollfd events[] = {{.fd = s->signals, .events = POLLIN},
+                              {.fd = s->rights.listener, .events = POLLIN},
+                              txn_feed_awaits(&s->feed)};
     uint64_t now = monotonic_ms();
     if (s->due_ms && now >= s->due_ms) {
         on_due(s);
         return;
     }
-    poll(events, s->state == STOPPING ? 1 : 2, s->due_ms ? (int)(s->due_ms - now) : -1);
-    if (events[1].revents && !txn_feed_step(&s->feed)) {
+    poll(events, s->state == STOPPING ? 2 : 3, s->due_ms ? (int)(s->due_ms - now) : -1);
+    if (events[1].revents && !txn_lost_rights_answer(&s->rights, &s->end->error))
+        stop_all(s);
+    if (events[2].revents && !txn_feed_step(&s->feed)) {
         err_say(&s->end->error, ERR_IO, "cannot read the standard input: %s.", strerror(errno));
         stop_all(s);
     }
@@ -160,7 +166,7 @@ static enum err launch(struct supervisor *s, const struct txn_command *command)
 
 static int supervise(struct txn_command *command, struct mounting_end *end, int start_fd)
 {
-    struct supervisor s = {.end = end};
+    struct supervisor s = {.end = end, .rights.listener = -1};
     char start;
     (void)signal(SIGTERM, SIG_DFL); /* until there is a command to stop */
     prctl(PR_SET_CHILD_SUBREAPER, 1);
@@ -170,6 +176,8 @@ static int supervise(struct txn_command *command, struct mounting_end *end, int 
     if (command->covers.warnings.len)
         dprintf(STDERR_FILENO, "%s", text_string(&command->covers.warnings));
     txn_covers_free(&command->covers);
+    if (geteuid() != 0 && command->words && txn_lost_rights_watch(&s.rights, &end->error) != OK)
+        return EXIT_FAILED;
     if (launch(&s, command) != OK)
         return EXIT_FAILED;
     while (reap(&s)) /* TS1 */

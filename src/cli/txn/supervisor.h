@@ -6,7 +6,7 @@
  *   TS1  It ends only when no descendant is left.
  *   TS2  It exits with 0 only if the command did, and it has stopped no process.
  *   TS3  When the command fails, or the supervisor gets a signal to terminate, all descendants get
- *        SIGTERM, and SIGKILL five seconds later.
+ *        SIGTERM, and SIGKILL five seconds later. Likewise at a leak (lost_rights.h).
  */
 #ifndef PACTFS_CLI_TXN_SUPERVISOR_H
 #define PACTFS_CLI_TXN_SUPERVISOR_H
