@@ -250,6 +250,13 @@ static void report_originals(const struct txn_returned *returned)
         complain(
             "some of them are private now, because you cannot set their group or ACL, such as %s",
             returned->narrowed);
+    if (returned->spares[0])
+        complain("the files that mv had moved are also in %s. Delete it when you have checked them",
+                 returned->spares);
+    if (returned->refused[0])
+        complain("mv was refused (it says 'Too many open files'), because no link or copy can be "
+                 "kept until the commit of %s. Copy the file, and delete it after the transaction",
+                 returned->refused);
 }
 
 static bool may_succeed_again(enum mounting_outcome outcome)

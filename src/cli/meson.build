@@ -49,6 +49,7 @@ cli_sources += files(
   'txn/places.c',
   'txn/proxy.c',
   'txn/service.c',
+  'txn/spares.c',
   'txn/supervisor.c',
   'command_up.c',
   'down_check.c',

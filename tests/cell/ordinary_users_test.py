@@ -8,7 +8,7 @@ import struct
 import subprocess
 import time
 
-from harness import case, cell, supervisor, users
+from harness import case, cell, site, supervisor, users
 from harness.processes import PACTFS, PATIENCE_S, free_port, run
 
 ANN, BOB, TEAM = 1001, 1002, 2000
@@ -281,8 +281,17 @@ class RootsMount(Users):
 
         ann('umask 027; echo x > ~/foreign')
         os.chown(f'{home}/foreign', ANN, BOB)
-        self.assertIn('private now', ann("pactfs txn m -- sh -c 'mv ~/foreign m/ann && exit 9'", 9))
+        self.assertNotIn('private now', ann("pactfs txn m -- sh -c 'mv ~/foreign m/ann && exit 9'", 9))
+        self.assertEqual((self.owner(f'{home}/foreign'), ann('stat -c %a ~/foreign')), ((ANN, BOB), '640\n'))
+        self.assertIn('private now', ann("pactfs txn m -- sh -c 'cp ~/foreign m/ann && rm ~/foreign && exit 9'", 9))
         self.assertEqual(ann('stat -c %a ~/foreign'), '600\n')
+
+        inbox = users.home_of(ANN, f'{self.top}/inbox')
+        run('mount', '-t', 'tmpfs', '-o', f'mode=700,uid={ANN}', 'none', inbox)
+        self.addCleanup(run, 'umount', '-l', inbox)
+        site.write(f'{inbox}/roots', b'only\n')  # which Linux may not let her link
+        os.chmod(f'{inbox}/roots', 0o644)
+        self.assertEqual(ann("pactfs txn m -- sh -c 'mv inbox/roots m/ann; cat inbox/.pactfs-txn-*/roots'; ls -A inbox"), 'only\n')
 
     def test_copies_keep_their_groups_or_do_not_commit(self):
         self.cell_of(2)

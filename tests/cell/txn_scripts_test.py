@@ -12,6 +12,7 @@ import subprocess
 
 import harness
 from harness import PACTFS, PATIENCE_S, site
+from harness.processes import family_of, signal_all
 
 # In a script: tells the test, and waits until it answers.
 PAUSE = 'echo paused; read word < "$GATE"'
@@ -86,6 +87,28 @@ class Scripts(site.Case):
         after = os.stat(self.path('one'))
         self.assertEqual((after.st_mode, after.st_mtime_ns), (before.st_mode, before.st_mtime_ns))
         self.assertEqual(sorted(os.listdir(self.a)), ['dir', 'file'])
+
+    def test_moved_files_outlast_a_crash(self):
+        disk = self.disk('disk')
+        os.makedirs(f'{disk}/in/tree')
+        for name in 'in/one', 'in/tree/two':
+            site.write(f'{disk}/{name}', name.encode())
+        move = 'mv $T/disk/in/* $A/dir; rmdir $T/disk/in'
+        self.txn('mv $T/disk/in $A/dir; exit 9', code=9)
+        self.assertEqual(os.listdir(disk), ['in'])
+        site.write(f'{disk}/committed', b'')
+        self.txn('mv $T/disk/committed $A')
+        self.assertEqual(os.listdir(disk), ['in'])
+
+        txn = self.begin(f'{move}; {PAUSE}')
+        self.assertEqual(txn.stdout.readline(), 'paused\n')
+        family = family_of(txn.pid)
+        signal_all(family, signal.SIGSTOP)
+        signal_all(family, signal.SIGKILL)
+        self.end(txn, -signal.SIGKILL)
+        spares, = os.listdir(disk)
+        self.assertEqual([site.read(f'{disk}/{spares}/{name}') for name in ('in/one', 'in/tree/two')], [b'in/one', b'in/tree/two'])
+        self.assertEqual(os.listdir(f'{self.b}/dir'), [])
 
     def make_tree(self):
         """Of every kind of file that an ordinary user can make."""

@@ -21,10 +21,12 @@ _Noreturn static void serve(struct txn_originals *originals, int channel,
 {
     struct question question;
     while (TEMP_FAILURE_RETRY(recv(channel, &question, sizeof question, 0)) == sizeof question) {
-        const bool may = txn_originals_hold(originals, question.asker, question.thread);
+        const bool may = txn_originals_hold(originals, question.asker, question.thread, out);
         (void)send(channel, &may, sizeof may, MSG_NOSIGNAL);
     }
-    if (end->outcome != TRANSACTION_COMMITTED)
+    if (end->outcome == TRANSACTION_COMMITTED)
+        txn_spares_remove(&originals->spares);
+    else
         txn_originals_restore(originals, out);
     _exit(0);
 }

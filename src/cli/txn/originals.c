@@ -44,7 +44,8 @@ struct original {
     int fd;                 /* O_PATH */
     bool is_new;            /* made during the attempt */
     bool tried;             /* to put it back */
-    struct stat st;         /* when it was held: emptying a directory changes its times */
+    enum { SPARE_NONE, SPARE_LINK, SPARE_COPY } spare; /* TO5 */
+    struct stat st; /* when it was held: emptying a directory changes its times */
     char *path;
     char *back; /* where it was put back; or NULL */
 };
@@ -65,6 +66,15 @@ void txn_originals_add_view(struct txn_originals *originals, const char *point)
 }
 
 /* --- holding --- */
+
+/* For one creation. */
+struct walk {
+    struct txn_originals *originals;
+    struct txn_returned *out;
+    bool by_mv;
+};
+
+static bool make_spare(const struct walk *walk, struct original *file);
 
 static bool is_view(const struct txn_originals *originals, dev_t device)
 {
@@ -130,7 +140,7 @@ static bool is_deleted(const struct original *file)
 static bool is_other_name(const struct original *held, const struct statx *st, const char *path)
 {
     return !S_ISDIR(st->stx_mode) && strcmp(held->path, path) != 0 &&
-           (st->stx_nlink > 1 || is_deleted(held));
+           (st->stx_nlink > 1u + (held->spare == SPARE_LINK) || is_deleted(held));
 }
 
 /* Takes `fd`, which may be -1 with errno. NULL with errno: EMFILE if no descriptor is left. */
@@ -166,19 +176,24 @@ static bool is_for_reading(int dir, const char *name)
            (link.st_mode & S_IRUSR);
 }
 
-/* TO1, TO2. False: it is an original, and no descriptor is left for it. */
-static bool hold_open_file(struct txn_originals *originals, bool by_mv, int dir, const char *name)
+/* TO1, TO2, TO5. False: it is an original, and cannot be held. */
+static bool hold_open_file(const struct walk *walk, int dir, const char *name)
 {
+    struct txn_originals *originals = walk->originals;
     char path[PATH_MAX] = "";
     struct statx st;
     if (!is_for_reading(dir, name) || !examine(dir, name, 0, &st) || !S_ISREG(st.stx_mode) ||
         !st.stx_nlink || is_view(originals, inode_of(&st).device) ||
-        (is_new(originals, &st) && !by_mv) || readlinkat(dir, name, path, sizeof path - 1) <= 0)
+        (is_new(originals, &st) && !walk->by_mv) ||
+        readlinkat(dir, name, path, sizeof path - 1) <= 0)
         return true;
-    return hold(originals, openat(dir, name, O_PATH | O_CLOEXEC), &st, path) || errno == ENOENT;
+    struct original *file = hold(originals, openat(dir, name, O_PATH | O_CLOEXEC), &st, path);
+    if (!file)
+        return errno == ENOENT;
+    return !walk->by_mv || strcmp(name, "0") == 0 || make_spare(walk, file); /* 0 is inherited */
 }
 
-static bool hold_open_files(struct txn_originals *originals, uint32_t thread, bool by_mv)
+static bool hold_open_files(const struct walk *walk, uint32_t thread)
 {
     char path[32];
     bool held = true;
@@ -187,15 +202,15 @@ static bool hold_open_files(struct txn_originals *originals, uint32_t thread, bo
     if (!dir)
         return true;
     for (const struct dirent *entry; (entry = readdir(dir));)
-        held &= hold_open_file(originals, by_mv, dirfd(dir), entry->d_name);
+        held &= hold_open_file(walk, dirfd(dir), entry->d_name);
     closedir(dir);
     return held;
 }
 
-static bool hold_tree(struct txn_originals *originals, char path[PATH_MAX], struct identity parent);
+static bool hold_tree(struct walk *walk, char path[PATH_MAX], struct identity parent);
 
 /* mv cannot copy a directory that cannot be listed, and deletes nothing then. */
-static bool hold_entries(struct txn_originals *originals, char path[PATH_MAX], struct identity id)
+static bool hold_entries(struct walk *walk, char path[PATH_MAX], struct identity id)
 {
     const size_t len = strlen(path);
     bool held = true;
@@ -206,14 +221,15 @@ static bool hold_entries(struct txn_originals *originals, char path[PATH_MAX], s
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
             held = (size_t)snprintf(path + len, PATH_MAX - len, "/%s", entry->d_name) <
                        PATH_MAX - len &&
-                   hold_tree(originals, path, id);
+                   hold_tree(walk, path, id);
     closedir(dir);
     return held;
 }
 
 /* TO4. One that was held before may have been renamed or changed since. */
-static bool hold_tree(struct txn_originals *originals, char path[PATH_MAX], struct identity parent)
+static bool hold_tree(struct walk *walk, char path[PATH_MAX], struct identity parent)
 {
+    struct txn_originals *originals = walk->originals;
     struct statx st;
     if (path_in_views(&originals->view_points, path) ||
         !examine(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, &st))
@@ -225,7 +241,7 @@ static bool hold_tree(struct txn_originals *originals, char path[PATH_MAX], stru
     file->path = allocated(strdup(path));
     file->parent = parent;
     (void)fstat(file->fd, &file->st);
-    return !S_ISDIR(st.stx_mode) || hold_entries(originals, path, file->id);
+    return S_ISDIR(st.stx_mode) ? hold_entries(walk, path, file->id) : make_spare(walk, file);
 }
 
 static bool hold_operand(void *ctx, char path[PATH_MAX])
@@ -236,18 +252,21 @@ static bool hold_operand(void *ctx, char path[PATH_MAX])
     return !examine(AT_FDCWD, above, 0, &st) || hold_tree(ctx, path, inode_of(&st));
 }
 
-bool txn_originals_hold(struct txn_originals *originals, uint32_t attempt, uint32_t thread)
+bool txn_originals_hold(struct txn_originals *originals, uint32_t attempt, uint32_t thread,
+                        struct txn_returned *out)
 {
     struct mv_run run;
     if (!originals->knows_views)
         prepare(originals, attempt, thread);
     const bool by_mv = mv_run_of(thread, &run);
+    struct walk walk = {originals, out, by_mv};
     if (by_mv && !hash_find(&originals->runs, run_shape, &run)) {
-        if (!mv_each_operand(&run, &originals->view_points, hold_operand, originals))
+        if (!mv_each_operand(&run, &originals->view_points, hold_operand, &walk))
             return false;
         (void)hash_add(&originals->runs, run_shape, &run, NULL);
     }
-    return hold_open_files(originals, thread, by_mv) || !by_mv;
+    const bool held = hold_open_files(&walk, thread);
+    return !by_mv || (held && txn_spares_sync(&originals->spares));
 }
 
 /* --- putting back --- */
@@ -380,35 +399,80 @@ static bool make_link(const struct original *first, int dir, const char *name)
                : linkat(AT_FDCWD, fd_path(first->fd, link), dir, name, AT_SYMLINK_FOLLOW) == 0;
 }
 
-/* Into the directory `above`, and sets `back`. If another file has taken the name, this one gets
- * NAME.~N~, as mv --backup would give it. 0 or an errno. */
-static int put_back(struct txn_originals *originals, struct original *file, const char *above,
-                    struct txn_returned *out)
+/* Where a file has got a name. */
+struct placed {
+    char name[NAME_MAX + 1];
+    bool is_link;
+};
+
+/* If another file has taken its name in `dir`, it gets NAME.~N~, as mv --backup would give it. 0 or
+ * an errno. */
+static int place(const struct txn_originals *originals, const struct original *file, int dir,
+                 struct placed *out)
 {
     const struct original *first =
         hash_find(&originals->files, shape, &(struct identity){file->id.device, file->id.ino, 0});
+    const char *wanted = strrchr(file->path, '/') + 1;
+    int failure = EEXIST;
+    for (unsigned number = 0; failure == EEXIST && number < OTHER_NAMES; number++) {
+        if (number)
+            (void)snprintf(out->name, sizeof out->name, "%.240s.~%u~", wanted, number);
+        else
+            (void)snprintf(out->name, sizeof out->name, "%s", wanted);
+        out->is_link = !S_ISDIR(file->st.st_mode) && make_link(first, dir, out->name);
+        failure = out->is_link || make_copy(file, dir, out->name) ? 0 : errno;
+    }
+    return failure;
+}
+
+static char *directory_of(const struct original *file)
+{
+    return allocated(strndup(file->path, (size_t)(strrchr(file->path, '/') - file->path)));
+}
+
+/* TO5. A file needs none if mv cannot delete it. */
+static bool make_spare(const struct walk *walk, struct original *file)
+{
+    char *above = directory_of(file);
+    struct placed placed = {0};
+    int failure = 0;
+    if (!file->spare && faccessat(AT_FDCWD, above[0] ? above : "/", W_OK, AT_EACCESS) == 0) {
+        const int dir = txn_spares_open(&walk->originals->spares, above);
+        failure = dir < 0 ? errno : place(walk->originals, file, dir, &placed);
+        if (!failure)
+            file->spare = placed.is_link ? SPARE_LINK : SPARE_COPY;
+        if (dir >= 0)
+            close(dir);
+    }
+    if (failure)
+        (void)snprintf(walk->out->refused, sizeof walk->out->refused, "%.900s: %s", file->path,
+                       strerror(failure));
+    free(above);
+    return !failure;
+}
+
+/* Into the directory `above`, and sets `back`. 0 or an errno. */
+static int put_back(struct txn_originals *originals, struct original *file, const char *above,
+                    struct txn_returned *out)
+{
     const bool is_dir = S_ISDIR(file->st.st_mode);
     char *path = path_below(above, strrchr(file->path, '/') + 1), *wanted = NULL;
-    char name[NAME_MAX + 1], link[FD_PATH_MAX];
+    char link[FD_PATH_MAX];
     struct stat before;
+    struct placed placed = {0};
     const int dir = make_parents(path, &file->st, &wanted, &out->directories);
-    int failure = dir < 0 ? errno : EEXIST;
+    int failure = dir < 0 ? errno : 0;
     const bool was_read_only = dir >= 0 && make_writable(dir, &before);
-    bool linked = false;
     if (!is_dir)
         (void)fstat(file->fd, &file->st);
-    for (unsigned number = 0; dir >= 0 && failure == EEXIST && number < OTHER_NAMES; number++) {
-        if (number)
-            (void)snprintf(name, sizeof name, "%.240s.~%u~", wanted, number);
-        else
-            (void)snprintf(name, sizeof name, "%s", wanted);
-        linked = !is_dir && make_link(first, dir, name);
-        failure = linked || make_copy(file, dir, name) ? 0 : errno;
-        out->renamed += !failure && number && !file->is_new;
-    }
     if (!failure)
-        file->back = path_below(above, name);
-    if (!failure && !linked && !is_dir)
+        failure = place(originals, file, dir, &placed);
+    if (!failure) {
+        out->renamed += strcmp(placed.name, wanted) != 0 && !file->is_new;
+        file->back = path_below(above, placed.name);
+        txn_spares_note(&originals->spares, above);
+    }
+    if (!failure && !placed.is_link && !is_dir)
         finish(file, out);
     if (was_read_only)
         (void)chmod(fd_path(dir, link), before.st_mode & 07777);
@@ -425,7 +489,7 @@ static void restore(struct txn_originals *originals, struct original *file,
     if (file->tried || !is_deleted(file))
         return;
     file->tried = true;
-    char *above = allocated(strndup(file->path, (size_t)(strrchr(file->path, '/') - file->path)));
+    char *above = directory_of(file);
     struct original *parent = hash_find(&originals->files, shape, &file->parent);
     if (parent && strcmp(parent->path, above) != 0)
         parent = NULL; /* it has only got the same number */
@@ -455,4 +519,9 @@ void txn_originals_restore(struct txn_originals *originals, struct txn_returned 
     for (uint32_t i = count; i-- > 0;)
         if (S_ISDIR(files[i].st.st_mode) && files[i].back)
             finish(&files[i], out);
+    if (txn_spares_sync(&originals->spares) && !out->failed) /* TO5 */
+        txn_spares_remove(&originals->spares);
+    else
+        (void)snprintf(out->spares, sizeof out->spares, "%s",
+                       fields_get(&originals->spares.roots, "root"));
 }
