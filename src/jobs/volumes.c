@@ -17,6 +17,7 @@
 
 #include "core/base/assert.h"
 #include "io/fuse/volume_attribute.h"
+#include "io/os/job_lease.h"
 #include "io/os/mountinfo.h"
 #include "io/os/process.h"
 #include "jobs/files.h"
@@ -158,6 +159,24 @@ enum close_outcome volume_closes(int fd, uint64_t since, uint64_t pid_namespace)
     }
     fields_free(&fields);
     return worst;
+}
+
+enum err volume_check_fence(const char *dir, struct store_error *error)
+{
+    char own[JOB_LEASE_OUTLOOK_MAX];
+    struct fields fields;
+    read_attribute(dir, -1, STATE_ATTRIBUTE, &fields);
+    const char *outlook = fields_get(&fields, "outlook");
+    const bool fences =
+        !outlook[0] || strcmp(outlook, job_lease_outlook((uint32_t)gettid(), own)) == 0;
+    fields_free(&fields);
+    if (fences)
+        return OK;
+    return err_say(error, ERR_NOTSUP,
+                   "the mount %.200s could not stop a lost attempt from writing: its process has "
+                   "another /dev/shm, or cannot see the worker's processes. Mount the volume in "
+                   "the worker's container, or share /dev/shm and the PID namespace",
+                   dir);
 }
 
 bool volume_node(const char *dir, struct fields *out)

@@ -54,6 +54,8 @@ enum close_outcome {
 /* The worst of the closes in a PID namespace since the mount's `unpublished` was `since`. A dropped
  * file of an unknown namespace counts for all. */
 enum close_outcome volume_closes(int fd, uint64_t since, uint64_t pid_namespace);
+/* JL4 of io/os/job_lease.h. NOTSUP, with a sentence. A mount that does not say passes. */
+enum err volume_check_fence(const char *dir, struct store_error *error);
 /* The fields of NODE_ATTRIBUTE. False: the mount does not have it. */
 bool volume_node(const char *dir, struct fields *out);
 

@@ -242,6 +242,25 @@ class Shell(jobs_test.Case):
         self.wait_for('it has ended its attempt', lambda: f'{job}: ended' in read(stopped.log))
         self.assertEqual(read(report), 'second\n')
 
+    def check_mounts_that_cannot_fence(self):
+        own_shm = ['unshare', '--mount', 'sh', '-c', 'mount -t tmpfs none /dev/shm && exec "$@"', 'sh']
+        worker = subprocess.Popen([*own_shm, self.program, 'job', 'serve', self.queue], env={**os.environ, 'TMPDIR': self.top},
+                                  stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+        self.ending.enter_context(worker)
+        self.ending.callback(worker.kill)
+        said = next(line for line in worker.stderr if ' serves ' in line or 'cannot run jobs' in line)
+        self.assertIn(f'the mount {self.work} could not stop a lost attempt', said)
+        self.assertEqual(worker.wait(cell.PATIENCE_S), 1)
+
+        self.volume('blind', 'least = 1\n', replicas=2)
+        blind = self.directory(f'{self.top}/blind')
+        mount = self.ending.enter_context(subprocess.Popen(['unshare', '--pid', '--fork', self.program, 'agent', 'blind', blind, '--home', self.nodes[0].home]))
+        self.ending.callback(subprocess.run, ['umount', blind], check=True)
+        self.wait_for('it is mounted', lambda: os.path.ismount(blind) or mount.poll() is not None)
+        self.assertIn(f'the mount {blind} could not stop a lost attempt', read(self.serve().log))
+        self.why(self.submit(f'echo x >{blind}/f'), f'has no mount of the volume at {blind}')
+        self.shell('true')
+
     def check_lost_attempt_with_session_semantics(self):
         """Its open file is not published when it is killed, and its writes are kept."""
         where = self.other_volume('fenced', 'least = 1\nshare = session\n')

@@ -131,7 +131,9 @@ static void reply_state(fuse_req_t req, size_t room)
     const struct mount *mount = fuse_req_userdata(req);
     const struct mount_options *options = &mount->options;
     struct fields fields = {0};
+    char outlook[JOB_LEASE_OUTLOOK_MAX];
     unpublished_describe(&mount->unpublished, &fields);
+    fields_add(&fields, "outlook", job_lease_outlook((uint32_t)fuse_req_ctx(req)->pid, outlook));
     fields_add_number(&fields, "stalled", options->stalled && options->stalled(options->ctx));
     fields_add_number(&fields, "editions", options->editions != NULL);
     if (mount->narrow)

@@ -23,7 +23,8 @@
  *     stalled       the volume does not answer
  *     hoarded       it has an offline copy, which takes changes by itself in a partition
  *     disconnected  that copy does so now
- *     weak          other machines see its changes only at locks and fsync */
+ *     weak          other machines see its changes only at locks and fsync
+ *     outlook       on the caller, as of io/os/job_lease.h; no number, and missing up to 0.6 */
 #define STATE_ATTRIBUTE "system.pactfs.mount"
 /* Its machine, for users who cannot read the home. Only mounts of a cell's volume have it.
  *     node    the machine's name in the cell

@@ -29,6 +29,18 @@ uint64_t job_lease_now_ms(void)
     return clock_ns(CLOCK_BOOTTIME) / 1000000;
 }
 
+const char *job_lease_outlook(uint32_t thread, char out[JOB_LEASE_OUTLOOK_MAX])
+{
+    char path[48];
+    struct stat folder = {0}, space = {0};
+    snprintf(path, sizeof path, "/proc/%u/ns/pid", thread);
+    (void)stat("/dev/shm", &folder);
+    (void)stat(path, &space);
+    snprintf(out, JOB_LEASE_OUTLOOK_MAX, "%" PRIu64 " %" PRIu64 " %" PRIu64,
+             (uint64_t)folder.st_dev, (uint64_t)folder.st_ino, (uint64_t)space.st_ino);
+    return out;
+}
+
 /* --- the worker --- */
 
 static bool store_term(const struct job_lease *lease)

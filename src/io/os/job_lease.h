@@ -11,6 +11,7 @@
  *   JL2  A lease that has ended for good is never renewed.
  *   JL3  Only the job's user or root can put a process under a lease. A file that no worker has
  *        locked means nothing, since Linux reuses the numbers of namespaces.
+ *   JL4  A job gets only mounts that have the same outlook on its worker as the worker itself.
  */
 #ifndef PACTFS_IO_OS_JOB_LEASE_H
 #define PACTFS_IO_OS_JOB_LEASE_H
@@ -34,6 +35,11 @@ struct job_lease_term {
 
 /* The clock of all terms. It also runs while the machine is suspended. */
 uint64_t job_lease_now_ms(void);
+
+/* What this process would find a thread's lease by: its /dev/shm, and the thread's PID namespace
+ * if it can see that. Returns `out`. */
+#define JOB_LEASE_OUTLOOK_MAX 64u
+const char *job_lease_outlook(uint32_t thread, char out[JOB_LEASE_OUTLOOK_MAX]);
 
 /* --- the worker --- */
 

@@ -96,6 +96,21 @@ static void watch_all_within(struct bindings *bindings, const struct worker *wor
             watch(bindings, &worker->mounts.list[i]);
 }
 
+/* JL4 for those too. */
+static enum err check_fences_within(const struct worker *worker, const char *dir,
+                                    struct store_error *error)
+{
+    struct mounted_volumes all;
+    enum err err = OK;
+    volumes_list(&all);
+    for (uint32_t i = 0; i < all.count && err == OK; i++)
+        if (job_path_within(all.list[i].dir, dir) &&
+            fields_have(&worker->unfenced, "mount", all.list[i].identity))
+            err = volume_check_fence(all.list[i].dir, error);
+    volumes_free(&all);
+    return err;
+}
+
 static enum err bind_volume(struct sandbox *box, const struct job *job,
                             const struct job_volume *volume, const struct mounted_volume *mount,
                             struct store_error *error)
@@ -106,6 +121,8 @@ static enum err bind_volume(struct sandbox *box, const struct job *job,
     if (volume_state(mount->dir).disconnected)
         return err_say(error, ERR_IO, "the worker's mount %.300s is disconnected from its cell",
                        mount->dir);
+    if (!volume->read_only && check_fences_within(box->worker, mount->dir, error) != OK)
+        return ERR_IO;
     const char *subdir = volume->subdir + strlen(mount->subdir);
     int fd = subdir[0] ? open_subdir(job, mount->dir, subdir) : -1;
     if (subdir[0] && fd < 0)

@@ -266,14 +266,21 @@ static void add_labels(const struct worker *worker, struct fields *machine)
 }
 
 /* Each mount is asked once: one that hangs would hold up the worker. */
-static bool identify(const struct worker *worker, struct mounted_volume *mount)
+static bool identify(struct worker *worker, struct mounted_volume *mount)
 {
+    struct store_error why;
     for (uint32_t i = 0; i < worker->mounts.count; i++)
         if (strcmp(worker->mounts.list[i].identity, mount->identity) == 0) {
             memcpy(mount->uuid, worker->mounts.list[i].uuid, sizeof mount->uuid);
             return true;
         }
-    return volume_ask_uuid(mount);
+    if (fields_have(&worker->unfenced, "mount", mount->identity) || !volume_ask_uuid(mount))
+        return false;
+    if (mount->read_only || volume_check_fence(mount->dir, &why) == OK)
+        return true;
+    fields_add(&worker->unfenced, "mount", mount->identity);
+    worker_log("jobs do not get this volume: %s", why.text);
+    return false;
 }
 
 /* Only when the mount table has changed (proc(5)). */
@@ -339,6 +346,8 @@ enum err machine_check_disk(const struct worker *worker, struct store_error *err
 enum err machine_check(struct worker *worker, struct store_error *error)
 {
     enum err err = queue_check_mount(&worker->queue, error);
+    if (err == OK)
+        err = volume_check_fence(worker->queue.volume.dir, error);
     if (err == OK)
         err = open_scratch(worker, error);
     return err == OK ? machine_check_disk(worker, error) : err;

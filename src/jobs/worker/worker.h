@@ -41,6 +41,7 @@ struct worker {
     struct fields hidden;  /* "hide": those in them that jobs do not see */
     struct home_index *homes;
     struct mounted_volumes mounts; /* the queue's is first */
+    struct fields unfenced;        /* identities of the mounts that fail JL4 */
     int mount_table;               /* tells when they change */
     char scratch_path[HOME_PATH_MAX], kept_path[HOME_PATH_MAX];
     int scratch; /* on the local disk; this user's alone */
