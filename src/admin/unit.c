@@ -74,6 +74,7 @@ bool unit_is_enabled(const char *home)
 int unit_check(const char *home)
 {
     char unit[UNIT_NAME_MAX];
+    struct store_error error;
     if (!unit_manager_runs())
         return complain("--service needs root, and a machine that runs systemd. With another "
                         "service manager, use --no-start and let it run pactfs serve");
@@ -81,6 +82,8 @@ int unit_check(const char *home)
         return complain("the path %s is too long for the name of a systemd unit; choose a shorter "
                         "home",
                         home);
+    if (home_secure(home, HOME_TRUSTS_NOBODY, &error) != OK)
+        return complain("%s", error.text);
     if (!succeeds(SYSTEMCTL("cat", unit), PROCESS_NULL))
         return complain("the unit pactfs@.service is not installed; install PactFS from its "
                         "bundle, or with make install");

@@ -17,6 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "admin/wait.h"
 #include "core/base/text.h"
@@ -217,6 +219,18 @@ static bool options_sound(const struct arguments *arguments, struct joiner *join
     return false;
 }
 
+/* Kubernetes lets all users write to an emptyDir, which H4 of node/home.h forbids. The sticky bit
+ * protects the home, and takes nothing from others. */
+static void protect_parent(const char *home)
+{
+    char parent[HOME_PATH_MAX];
+    struct stat st;
+    snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(home, '/') - home), home);
+    if (geteuid() == 0 && lstat(parent, &st) == 0 && st.st_uid == 0 && S_ISDIR(st.st_mode) &&
+        (st.st_mode & S_IWOTH))
+        (void)chmod(parent, (st.st_mode & 07777) | S_ISVTX);
+}
+
 int command_kubernetes_join(const struct arguments *arguments)
 {
     struct store_error error = {""}, last = {""};
@@ -232,6 +246,7 @@ int command_kubernetes_join(const struct arguments *arguments)
         err = resolve_new_home(option_value(arguments, "--home"), joiner.home, &error);
     if (err != OK)
         return complain_error(&error, err);
+    protect_parent(joiner.home);
     pod_end_on_signal(EXIT_FAILED);
     for (struct wait wait = {.interval_ms = ROUND_MS, .deadline_ms = DEADLINE_MS};
          wait_next(&wait);) {

@@ -16,6 +16,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "core/base/assert.h"
@@ -183,25 +184,76 @@ static enum err take_lock(struct home *home, bool read_only, struct store_error 
                    home->path);
 }
 
-static int find_foreign_link(const char *path, const struct stat *st, int type, struct FTW *walk)
+/* In a user namespace the machine's root has another number, which /proc shows. */
+static bool is_foreign(uid_t owner, enum home_trust trust)
 {
-    (void)path;
-    (void)walk;
-    return type == FTW_SL && link_is_foreign(st->st_uid);
+    struct stat proc;
+    return (trust == HOME_TRUSTS_CALLER ? link_is_foreign(owner) : owner != 0) &&
+           !(stat("/proc", &proc) == 0 && proc.st_uid == owner);
 }
 
-/* Root may work in a home that another user controls, as for a backup. A link there would direct
- * root's writes to a place of that user's choice. */
-static enum err check_links(const struct home *home, struct store_error *error)
+/* With an ACL, the group's bits stand for all whom it names. */
+static bool others_can_write(const char *path, const struct stat *st, enum home_trust trust)
 {
-    struct stat st;
-    if (geteuid() != 0 || fstat(home->fd, &st) != 0 || (st.st_uid == 0 && !(st.st_mode & 022)) ||
-        nftw(home->path, find_foreign_link, 16, FTW_PHYS | FTW_MOUNT) != 1)
-        return OK;
+    const char *group = trust == HOME_TRUSTS_CALLER ? getenv("SUDO_GID") : NULL;
+    const bool is_own = st->st_gid == 0 || (group && strtoul(group, NULL, 10) == st->st_gid);
+    return (st->st_mode & S_IWOTH) ||
+           ((st->st_mode & S_IWGRP) &&
+            (!is_own || lgetxattr(path, "system.posix_acl_access", NULL, 0) > 0));
+}
+
+static enum err refuse_owner(const char *path, uid_t owner, struct store_error *error)
+{
     return err_say(error, ERR_PERM,
-                   "%.300s holds a symbolic link of another user, and root follows none. Run the "
-                   "command as that user (sudo -u), or remove the link.",
-                   home->path);
+                   "%.200s belongs to user %u, who could redirect root's writes in the home. Run "
+                   "pactfs as that user (sudo -u), or give the home to root (chown -R), in a "
+                   "directory such as /srv.",
+                   path, owner);
+}
+
+static enum err check_entries(const char *home, enum home_trust trust, struct store_error *error)
+{
+    char path[HOME_PATH_MAX + NAME_MAX + 1];
+    enum err err = OK;
+    DIR *dir = opendir(home);
+    for (const struct dirent *entry; dir && err == OK && (entry = readdir(dir));) {
+        struct statx st;
+        snprintf(path, sizeof path, "%s/%s", home, entry->d_name);
+        if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_DONT_SYNC, STATX_TYPE | STATX_UID,
+                  &st) == 0 &&
+            (S_ISDIR(st.stx_mode) || S_ISLNK(st.stx_mode)) && is_foreign(st.stx_uid, trust))
+            err = refuse_owner(path, st.stx_uid, error);
+    }
+    if (dir)
+        closedir(dir);
+    return err;
+}
+
+/* From the top, so that each directory is out of others' reach before the next is examined. */
+enum err home_secure(const char *path, enum home_trust trust, struct store_error *error)
+{
+    char dir[HOME_PATH_MAX];
+    struct stat st;
+    if (geteuid() != 0)
+        return OK;
+    for (size_t len = 1;; len += 1 + strcspn(path + len + 1, "/")) {
+        snprintf(dir, sizeof dir, "%.*s", (int)len, path);
+        if (lstat(dir, &st) != 0)
+            return OK;
+        if (is_foreign(st.st_uid, trust))
+            return refuse_owner(dir, st.st_uid, error);
+        const bool is_home = !path[len];
+        if (S_ISDIR(st.st_mode) && others_can_write(dir, &st, trust) &&
+            (is_home ? st.st_uid != 0 || chmod(dir, st.st_mode & 07755) != 0
+                     : !(st.st_mode & S_ISVTX)))
+            return err_say(error, ERR_PERM,
+                           "other users can write to %.200s, and so could redirect root's writes "
+                           "in the home. Take that right away (chmod go-w), or put the home "
+                           "into a directory such as /srv.",
+                           dir);
+        if (is_home)
+            return check_entries(path, trust, error);
+    }
 }
 
 void home_close(struct home *home)
@@ -232,7 +284,8 @@ enum err home_open(const struct home_open_options *options, struct home *home,
     if (err != OK)
         return err;
     home->fd = open(home->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    err = home->fd < 0 ? refuse_errno(error, "cannot open", home->path) : check_links(home, error);
+    err = home->fd < 0 ? refuse_errno(error, "cannot open", home->path)
+                       : home_secure(home->path, HOME_TRUSTS_CALLER, error);
     if (err == OK)
         err = take_lock(home, options->read_only, error);
     if (err != OK) {

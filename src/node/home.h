@@ -24,6 +24,8 @@
  *   H1  Nothing in a home changes while another process holds its lock.
  *   H2  A directory that is not a home is never changed.
  *   H3  volume/ appears complete or not at all: it is made as volume.new and renamed.
+ *   H4  Root runs only in a home that no other user can change or replace, except the caller of
+ *       sudo. Its files are reached by path, so that user could direct root's writes anywhere.
  *
  * Errors come with a sentence in *error that says what is wrong and what to do.
  */
@@ -47,6 +49,12 @@ enum home_kind {
 
 /* What is at `path`, without changing it. NOT_A_STORE when it is something else; ACCES, IO. */
 enum err home_inspect(const char *path, enum home_kind *kind, struct store_error *error);
+
+/* Whom root trusts with a home, besides itself. A service is started without sudo. */
+enum home_trust { HOME_TRUSTS_CALLER, HOME_TRUSTS_NOBODY };
+/* H4, for a canonical path whose end may be missing. It takes the right to write from the other
+ * users of a home that is root's, as a new tmpfs gives it to all. PERM. */
+enum err home_secure(const char *path, enum home_trust trust, struct store_error *error);
 
 struct home {
     char path[HOME_PATH_MAX];

@@ -94,6 +94,13 @@ class OwnMount(Users):
         self.assertEqual(re.findall(r'not atomic: (.*?), .* m/(\w+) --overwrite --at', said), [('on your own mount', 'team')], said)
         self.assertEqual(said.count('not atomic'), 1, said)
 
+    def test_root_does_not_mount_from_the_home_of_a_user(self):
+        self.cell_of(1)
+        self.pactfs('volume', 'create', 'v', 'replicas=1')
+        os.chown(self.nodes[0].home, ANN, ANN)
+        self.assertIn(f'belongs to user {ANN}', self.sh(0, f'pactfs mount v m --home {self.nodes[0].home}', code=1))
+        self.sh(0, f'pactfs volume list --home {self.nodes[0].home}; SUDO_UID={ANN} pactfs mount v m --home {self.nodes[0].home}; pactfs umount m')
+
     def test_a_copy_that_loses_its_group_does_not_commit(self):
         daemon = 1  # it has a name, and its group is not the one that stands for all unmapped ones
         said = self.sh(daemon, f"""cd; trap 'pactfs down --force --yes' EXIT

@@ -3,6 +3,7 @@
 """Root writes through no symbolic link that another user has placed."""
 import os
 import sys
+from unittest import mock
 
 from harness import volume
 from backup_test import read, write
@@ -26,13 +27,23 @@ class Links(volume.Case):
         """A backup starts a volume that does not run."""
         self.up()
         self.down()
-        os.chown(self.home, USER, USER)
-        for name in ('log', 'state.new', 'volume/format.new'):
-            self.plant(f'{self.home}/{name}')
-            self.bad('backup', 'create', self.home, f'{self.top}/backups', says=['symbolic link'])
-            self.assertEqual(read(self.outside), b'precious')
-            os.unlink(f'{self.home}/{name}')
-        self.good('backup', 'create', self.home, f'{self.top}/backups')
+        backup = ('backup', 'create', self.home, f'{self.top}/backups')
+        for path in self.home, f'{self.home}/volume', self.top:
+            os.chown(path, USER, USER)
+            self.bad(*backup, says=[f'{path} belongs to user {USER}', 'sudo -u'])
+            with mock.patch.dict(os.environ, SUDO_UID=str(USER)):
+                self.good(*backup)
+            os.chown(path, 0, 0)
+        os.chmod(self.top, 0o777)
+        self.bad(*backup, says=[f'other users can write to {self.top},'])
+        os.chmod(self.top, 0o1777)
+        os.chmod(self.home, 0o1777)
+        self.plant(f'{self.home}/log')
+        self.bad(*backup, says=[f'log belongs to user {USER}'])
+        self.assertEqual(read(self.outside), b'precious')
+        os.unlink(f'{self.home}/log')
+        self.good(*backup)
+        self.assertEqual(os.stat(self.home).st_mode & 0o022, 0)
 
     def test_output_file(self):
         record = ['record', self.top, '--workload', 'register', '--operations', '5', '--output']

@@ -5,6 +5,7 @@ real one, and needs a cluster."""
 import base64
 import http.server
 import json
+import os
 import ssl
 import threading
 import unittest
@@ -64,6 +65,7 @@ class Succession(site.Case):
         port = self.serve_api()
         person = self.machine('person').join(node, role='administrator')
         first, second = self.machine('first'), self.machine('second')
+        os.chmod(self.top, 0o777)  # as an emptyDir
         for pod in (first, second):
             Api.secret['code'] = node.invite('--administrator')
             self.start_pod(pod, port)

@@ -61,6 +61,10 @@ enum err entry_open(struct mounting *mounting)
     if (!utf8_valid(mounting->options->dir)) /* the entry is JSON */
         return err_say(&mounting->connection.error, ERR_INVAL,
                        "the mount point's name is not UTF-8; choose another directory.");
+    /* A successor must go on, since programs have the mount open. */
+    if (!mounting->options->inherited &&
+        home_secure(mounting->options->home, HOME_TRUSTS_CALLER, &mounting->connection.error) != OK)
+        return ERR_PERM;
     snprintf(path, sizeof path, "%s/mounts", mounting->options->home);
     if (mkdir(path, 0700) != 0 && errno != EEXIST)
         return refuse(mounting, "make");
