@@ -25,7 +25,7 @@ _Noreturn static void serve(struct txn_originals *originals, int channel,
         (void)send(channel, &may, sizeof may, MSG_NOSIGNAL);
     }
     if (end->outcome == TRANSACTION_COMMITTED)
-        txn_originals_find_exposed(originals, out);
+        txn_spares_remove(&originals->spares);
     else
         txn_originals_restore(originals, out);
     _exit(0);
