@@ -96,9 +96,10 @@ static void print_mounts(const json_t *mounts)
             printf("          restarts of its process: %llu, of which %llu after a crash\n",
                    answer_number(one, "restarts"), answer_number(one, "crashes"));
         if (answer_number(one, "lost_histories"))
-            printf(
-                "          the volume has LOST changes that this mount had seen; files that were "
-                "open then give errors\n");
+            printf("          the volume has LOST changes that this mount had seen; programs that "
+                   "were "
+                   "running then get errors\n"
+                   "          restart them, also shells and Samba or NFS servers\n");
         if (json_object_get(one, "trouble"))
             printf("          TROUBLE: %s\n", hint_sentence(answer_text(one, "trouble")));
         const json_t *cache = json_object_get(one, "cache");

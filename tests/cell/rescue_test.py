@@ -6,7 +6,7 @@ import shutil
 import signal
 import subprocess
 
-from harness import cell
+from harness import cell, site
 
 
 class Rescue(cell.Mounting):
@@ -135,7 +135,7 @@ class Lapse(Rescue):
                 node.start()
             with self.assertRaises(OSError):
                 os.fsync(file.fileno())
-        self.write(mount, 'after')
+        site.write(f'{mount.where}/after', b'after')  # by a new process, as the images may also lack a synced change
         with open(os.path.join(mount.where, 'synced'), encoding='utf-8') as file:
             self.assertEqual(file.read(), 'synced')
 

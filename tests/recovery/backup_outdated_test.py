@@ -65,6 +65,7 @@ class Outdated(site.Case):
         with contextlib.suppress(OSError):
             os.close(file)
         self.assertEqual(site.read(f'{where}/file'), b'on both')
+        os.mkdir(f'{where}/by an old process')  # the remaining sites stay writable
 
 
 if __name__ == '__main__':

@@ -223,6 +223,7 @@ class OldImage(Case):
         os.rename(f'{node.home}.image', node.home)
         node.up()
         until('the primary outbids the mount', lambda: site.read(f'{where}/old') and 'of a history that was lost' in node.log())
+        until('the mount has noticed', lambda: client.mount_status(where).get('lost_histories'))
         site.write(f'{where}/new', contents('new'))
         self.assertEqual(files_in(node.mount('v')), {'old', 'new'})
 

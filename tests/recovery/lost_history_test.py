@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""A program that has seen a lost history gets errors on its open files, and what it wrote is kept."""
+"""A program that has seen a lost history gets errors on its open files and for all changes, and what it wrote is kept."""
 import contextlib
 import os
 import re
@@ -19,7 +19,7 @@ soak = unittest.skipUnless(os.environ.get('PACTFS_SOAK'), 'in the soak tier')
 EARLY, NEWER = b'early ', b'early and newer than all'
 ERRORS = ('EIO', 'ESTALE')
 INTERPRETER = '''
-import errno, fcntl, mmap, os, sys
+import concurrent.futures, errno, fcntl, mmap, os, subprocess, sys
 os.chdir(sys.argv[1])
 for line in sys.stdin:
     try:
@@ -125,6 +125,12 @@ class Case(site.Case):
 
 
 class Restored(Case):
+    def check_only_new_programs_write(self, old):
+        old.does(f'assert open("file", "rb").read() == {NEWER}')
+        old.fails('os.open("file", os.O_RDWR)', 'os.open("file", os.O_RDONLY | os.O_TRUNC)', 'open("new", "w")', 'os.unlink("other")',
+                  'concurrent.futures.ThreadPoolExecutor().submit(os.mkdir, "by a new thread").result()')
+        old.does('subprocess.run("printf e 1<>file && sync file && mkdir new && rmdir new", shell=True, check=True)')
+
     def check_kinds(self, **volumes):
         self.begin(**volumes)
         self.take_images()
@@ -143,7 +149,7 @@ class Restored(Case):
                 program.fails('os.pread(file, 9, 0)', 'os.fchmod(file, 0)', 'os.pwrite(lost, b"stale", 0)')
                 self.assert_intact(where)
                 program.fails('os.pread(file, 9, 0)', 'os.ftruncate(file, 0)', 'os.pwrite(lost, b"stale", 0)')
-                program.does('fresh = os.open("file", os.O_RDWR); os.pwrite(fresh, b"e", 0); os.fsync(fresh); os.close(fresh)')
+                self.check_only_new_programs_write(program)
                 program.end()
                 with self.mounted(self.node, volume) as there:
                     self.assert_intact(there)
@@ -259,6 +265,7 @@ class Restored(Case):
         programs[0].fails('os.pwrite(file, b"stale", 0)')
         self.laptop.hand_over(crashed)
         programs[0].fails('os.pwrite(file, b"stale", 0)', 'os.fchmod(file, 0)')
+        self.check_only_new_programs_write(programs[0])
         for where in crashed, self.laptop.mount('killed'):
             self.assert_intact(where)
         self.assertEqual(self.recovered(self.laptop).count(b'unsent'), 2)
@@ -353,7 +360,7 @@ class Forced(Case):
         self.go_on('v', cloud[0])
         self.up(*self.nodes)
         self.check(self.node, where, program)
-        self.assertIn('has LOST changes', self.node.run('status', code=None).stdout)
+        self.assertRegex(self.node.run('status', code=None).stdout, 'has LOST changes.*\n +restart them')
 
 
 if __name__ == '__main__':

@@ -205,7 +205,7 @@ static bool stops_at_fence(struct call *call)
         return false;
     if (job_fence_delays(call, leave_fence))
         return true;
-    if (!lock_fence_bars(call))
+    if (!lock_fence_bars(call) && !stale_bars(call))
         return false;
     leave_fence(call, false);
     return true;

@@ -18,14 +18,17 @@
 #include "core/fs/quota.h"
 #include "core/metrics/activity.h"
 #include "io/fuse/private.h"
+#include "io/os/clock.h"
 #include "io/os/mountinfo.h"
 #include "io/whole_file.h"
 
 #define INIT2_ALLOW_IDMAP   (1u << 8)   /* from protocol 7.41 on; bit 40 of the flags */
 #define FIRST_PID_NAMESPACE 0xeffffffcu /* its inode number */
 #define STAT_FLAGS          9u          /* fields of /proc/PID/stat */
+#define STAT_STARTED        22u
 #define STAT_PENDING        31u
 #define THREAD_SIGNALED     0x400u /* in STAT_FLAGS */
+#define THREAD_WORKER       0x20u  /* likewise: of a work queue, as for a loop device */
 #define RECENT_NS           UINT64_C(50000000)
 #define SIGNAL_BIT(number)  (UINT64_C(1) << ((number)-1))
 
@@ -88,6 +91,21 @@ bool caller_kin(uint32_t who, struct caller_kin *out)
                                    (uint32_t)strtoul(parent + strlen("\nPPid:"), NULL, 10)};
     free(status);
     return found;
+}
+
+uint64_t caller_ticks_now(void)
+{
+    return clock_ns(CLOCK_BOOTTIME) / (UINT64_C(1000000000) / (uint64_t)sysconf(_SC_CLK_TCK));
+}
+
+bool caller_started_before(uint32_t who, uint64_t ticks)
+{
+    struct caller_kin kin;
+    char *text = caller_kin(who, &kin) ? read_thread(kin.process, "stat") : NULL;
+    const bool before = text && !(stat_field(text, STAT_FLAGS) & THREAD_WORKER) &&
+                        stat_field(text, STAT_STARTED) < ticks;
+    free(text);
+    return before;
 }
 
 /* With AT_STATX_DONT_SYNC the kernel does not ask this mount, which could not answer. */

@@ -69,4 +69,10 @@ struct caller_kin {
 /* Of a thread or a process. False: it is hidden, or gone. */
 bool caller_kin(uint32_t who, struct caller_kin *out);
 
+/* The present on the clock by which Linux dates the start of a process. A tick is 10 ms. */
+uint64_t caller_ticks_now(void);
+/* Did its process start before that tick? False also if it is hidden, or one of the kernel's
+ * workers, which act for any process. */
+bool caller_started_before(uint32_t who, uint64_t ticks);
+
 #endif

@@ -25,7 +25,7 @@
 #define AREA_BYTES  (UINT64_C(1) << 33)
 #define FIRST_BYTES ((size_t)1 << 16)
 
-STATIC_ASSERT(sizeof(struct ledger_facts) == 432, "a change may need a new LEDGER_LAYOUT");
+STATIC_ASSERT(sizeof(struct ledger_facts) == 440, "a change may need a new LEDGER_LAYOUT");
 
 struct header {
     uint32_t layout;

@@ -60,6 +60,7 @@ struct ledger_facts {
     uint16_t losses;
     bool has_new_loss;    /* the kernel may still have pages from before it */
     uint64_t root_number; /* its st_ino, if narrow.h has changed that; else 0 */
+    uint64_t loss_ticks;  /* stale.h. Release 0.6 leaves it alone. */
 };
 
 /* An empty one; NULL with errno. */

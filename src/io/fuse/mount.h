@@ -100,6 +100,8 @@ struct mount_options {
     void (*give_up)(void *ctx);
     /* True when changes may be merged later, which needs the user of each. NULL: never. */
     bool (*merges)(void *ctx);
+    /* True when each site accepts changes by itself. NULL: never. */
+    bool (*is_multi_site)(void *ctx);
     /* Why programs cannot rely on locks now, or NULL (core/lock/attribute.h). NULL: they can. */
     const char *(*lock_gap)(void *ctx);
     /* Of a restricted client, at this moment: see restricted.h. NULL: it is none. */

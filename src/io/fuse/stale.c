@@ -6,12 +6,15 @@
 
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "core/base/assert.h"
 #include "core/client/refs.h"
 #include "io/fuse/handles.h"
 #include "io/fuse/private.h"
 #include "io/fuse/replay/replay.h"
+
+#define CLEARED_NS UINT64_C(50000000) /* too short for a thread ID to be used again */
 
 /* --- inodes --- */
 
@@ -58,6 +61,32 @@ void stale_ref(struct call *call, const struct fs_attr *attr)
         return;
     identity->retired += retires; /* SL3 */
     identity->losses = mount->stale.losses;
+}
+
+/* --- processes: SL5 --- */
+
+static bool is_stale_process(struct mount *mount, uint32_t who)
+{
+    struct stale_cleared *cleared = &mount->stale.cleared[who % RECENT_CALLERS];
+    if (!mount->stale.losses || (cleared->who == who && mount->now_ns < cleared->until_ns))
+        return false;
+    if (caller_started_before(who, mount->stale.ticks) && !caller_runs(who, JOB_WORKER_NAME))
+        return true;
+    *cleared = (struct stale_cleared){who, mount->now_ns + CLEARED_NS};
+    return false;
+}
+
+/* Any process may write a page back, and the opener of its file has passed. */
+bool stale_bars(struct call *call)
+{
+    return !call->kernel.writes_page && is_stale_process(call->mount, call->who);
+}
+
+static bool opens_for_stale_writer(struct mount *mount, const struct fuse_in_header *in)
+{
+    const struct fuse_open_in *open = wire_arguments(mount);
+    return in->opcode == FUSE_OPEN && (open->flags & O_ACCMODE) != O_RDONLY &&
+           is_stale_process(mount, in->pid);
 }
 
 /* --- descriptors: SL1 --- */
@@ -108,10 +137,21 @@ static bool uses_stale_descriptor(const struct mount *mount, const struct fuse_i
     }
 }
 
+static void refuse_request(struct mount *mount, int number)
+{
+    struct call *call = call_new_raw(mount, FS_GETATTR);
+    wire_answer_error(call, number);
+    call_end(call);
+}
+
 bool stale_refuses(struct mount *mount)
 {
     const struct fuse_in_header *in = (const void *)mount->current->data;
     const struct fuse_write_in *write = wire_arguments(mount);
+    if (opens_for_stale_writer(mount, in)) {
+        refuse_request(mount, EIO);
+        return true;
+    }
     if (!mount->stale.losses || !uses_stale_descriptor(mount, in))
         return false;
     if (in->opcode == FUSE_WRITE && (write->write_flags & FUSE_WRITE_CACHE))
@@ -119,9 +159,7 @@ bool stale_refuses(struct mount *mount)
                                          .ino = place_inode(in->nodeid),
                                          .offset = write->offset,
                                          .value = {(const uint8_t *)(write + 1), write->size}});
-    struct call *call = call_new_raw(mount, FS_GETATTR);
-    wire_answer_error(call, ESTALE);
-    call_end(call);
+    refuse_request(mount, ESTALE);
     return true;
 }
 
@@ -278,11 +316,16 @@ static void drop_pages(struct mount *mount)
 static void begin_loss(struct mount *mount)
 {
     mount->stale.files = mount->locks.files;
+    const struct mount_options *options = &mount->options;
+    if (!options->is_multi_site || !options->is_multi_site(options->ctx)) /* SL6 */
+        mount->stale.ticks = caller_ticks_now();
+    memset(mount->stale.cleared, 0, sizeof mount->stale.cleared);
     mount->stale.losses++;
     if (mount->resumable.ledger) {
         struct ledger_facts *facts = ledger_facts(mount->resumable.ledger);
         facts->has_new_loss = true;
         facts->stale_files = mount->stale.files;
+        facts->loss_ticks = mount->stale.ticks;
         facts->losses = mount->stale.losses;
     }
     for (struct opened *opened = NULL; (opened = opened_next(mount, opened));)
@@ -306,6 +349,7 @@ void stale_inherit(struct mount *mount)
 {
     const struct ledger_facts *facts = ledger_facts(mount->resumable.ledger);
     mount->stale.files = facts->stale_files;
+    mount->stale.ticks = facts->loss_ticks;
     mount->stale.losses = facts->losses;
     mount->stale.resumes = facts->has_new_loss && mount->options.shared;
     if (mount->stale.resumes)

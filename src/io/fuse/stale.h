@@ -5,7 +5,7 @@
  * tell an old descriptor from a new one. Only in a shared mount.
  *
  * Definitions
- *   stale    of a descriptor, or a call: it is older than the last such loss
+ *   stale    of a descriptor, a call or a process: it is older than the last such loss
  *   doubted  of an inode that the kernel has known since before that loss: its number may now be
  *            another file's
  *
@@ -18,25 +18,39 @@
  *        and new descriptors share no page with stale mappings.
  *   SL4  Linux would discard that inode's dirty pages. So lookups wait until all pages have been
  *        written back and dropped.
+ *   SL5  A stale process changes nothing, and opens no file for writing, whether or not it has used
+ *        the mount: another may have told it what was lost. Its later children are not stale,
+ *        because a shell opens a new program's output between fork and exec. A hidden caller
+ *        (callers.h) cannot be dated, and a job's worker is exempt as in LF5 of lock_fence.h.
+ *   SL6  On a multi-site volume no process becomes stale. The changes return with their site and
+ *        are merged, and the contract promises writes meanwhile.
  */
 #ifndef PACTFS_IO_FUSE_STALE_H
 #define PACTFS_IO_FUSE_STALE_H
 
 #include "core/fs/fs.h"
+#include "io/fuse/callers.h"
 
 struct call;
 struct mount;
 
 struct stale {
     uint64_t files;  /* descriptors up to this number are */
+    uint64_t ticks;  /* processes that started before this caller_ticks_now are */
     uint16_t losses; /* so far */
     uint32_t drops;  /* SL4: under way */
     bool resumes;    /* the requests that are dispatched now are older than the last loss */
     struct call *waiting;
+    struct stale_cleared { /* spares a thread that makes many changes the system calls */
+        uint32_t who;
+        uint64_t until_ns;
+    } cleared[RECENT_CALLERS];
 };
 
 /* For the request in mount->current. True: it has been answered. */
 bool stale_refuses(struct mount *mount);
+/* SL5, for a change. */
+bool stale_bars(struct call *call);
 /* In call_run. True: the call has failed, or call_run is repeated later. */
 bool stale_delays(struct call *call);
 /* Just before the call goes to the agent. True: it has its error instead. */

@@ -83,9 +83,8 @@ void mounting_forked(struct mounting *mounting)
 {
     struct ledger *ledger = mounting->restarts.keeping.ledger;
     journal_error("the volume has lost changes that this mount had seen, as in a forced promotion, "
-                  "a rescue, a restore of its nodes or the outage of a site. Files that were open "
-                  "give errors until they "
-                  "are opened again. Unsent changes are not applied; see: pactfs unsent list");
+                  "a rescue, a restore of its nodes or the outage of a site. Running programs get "
+                  "errors; restart them. Unsent changes are not applied; see: pactfs unsent list");
     mounting->attributes.failures++;
     if (restarts_pending(mounting))
         ledger_facts(ledger)->has_new_loss = true;

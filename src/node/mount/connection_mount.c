@@ -61,6 +61,11 @@ static bool merges(void *ctx)
     return contract->apart || contract_is_lazy(contract);
 }
 
+static bool is_multi_site(void *ctx)
+{
+    return contract_is_lazy(&((const struct connection *)ctx)->contract);
+}
+
 static enum mount_rights rights(void *ctx)
 {
     const struct connection *connection = ctx;
@@ -83,6 +88,7 @@ struct mount_options connection_mount_options(struct connection *connection)
                                   .stalled = stalled,
                                   .give_up = give_up,
                                   .merges = merges,
+                                  .is_multi_site = is_multi_site,
                                   .rights = connection->restricted ? rights : NULL,
                                   .keep = keep,
                                   .replied = replied,
