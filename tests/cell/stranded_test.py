@@ -8,7 +8,7 @@ import shutil
 import signal
 import subprocess
 
-from harness import cell
+from harness import cell, site
 
 
 class Mirror(cell.Mounting):
@@ -40,9 +40,9 @@ class Mirror(cell.Mounting):
             os.fsync(file.fileno())
 
     def write_after_loss(self, mount):
-        """A change fails if it is under way when the mount finds the loss, so a new program makes it afterwards."""
+        """Only a program that starts after the mount has found the loss can make changes."""
         self.wait_for('the mount shows the rescued state', lambda: os.listdir(mount.where) == ['old'])
-        subprocess.run(['dd', f'of={mount.where}/later', 'conv=fsync', 'status=none'], input=b'later', timeout=cell.PATIENCE_S, check=True)
+        site.write(os.path.join(mount.where, 'later'), b'later')
 
     def strand(self):
         """The backup misses one file; then the primary is gone."""
