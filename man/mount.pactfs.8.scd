@@ -27,7 +27,7 @@ _/HOME_
 	A local volume. If no process serves it, *mount.pactfs* starts one, which ends with the mount.
 
 The mount waits for a cell that is still starting, and for a concurrent mount or unmount. Repeating a mount succeeds. The mount's process
-leaves the control group of its caller.
+leaves the control group of its caller. If _/etc/fstab_ makes the mount at boot, the directory below it becomes immutable.
 
 *umount*(8) runs *umount.fuse.pactfs*, which returns after the write-back. If programs use the mount, it lists them and refuses;
 *umount -f* overrides that.
