@@ -117,7 +117,7 @@ SECTIONS: dict[str, Callable[[argparse.Namespace], list[str]]] = {
     'Throughput of other presets': throughput.presets, 'Repeated work': throughput.repeated,
     **{one.heading: functools.partial(measured, one) for one in MEASUREMENTS}, CLAIMS.heading: kubernetes}
 PUBLISHED = (THROUGHPUT, DISTANCE, 'Parallel clients', 'Large files with ordinary tools', AGED, 'A noisy neighbour', 'Failover latency',
-             'Chunks behind limited links', 'Backups beside restic', 'Watching for changes', CLAIMS.heading)
+             'Chunks behind limited links', 'Backups beside restic')
 
 
 def sections_of(page: Path) -> dict[str, str]:
