@@ -97,7 +97,7 @@ class Grammar(site.Case):
             for node in (first, second):
                 node.resume()
             self.assertIn('They stay on this machine', said)
-            self.assertIn('pactfs hoard delete --force trip', laptop.run('hoard', 'delete', 'trip', code=1).stderr)
+            self.assertIn('pactfs hoard delete trip --force', laptop.run('hoard', 'delete', 'trip', code=1).stderr)
 
     def other_mounts(self, node, where):
         node.mount('work/dir', where=self.path('part'))

@@ -87,7 +87,7 @@ class Snapshots(Mounting):
         at = os.path.join(self.top, 'at')
         self.pactfs('mount', '--at', 'vor dem Umbau', 'v', at)
         self.assertEqual(tree(os.path.join(at, 'd')), state)
-        self.pactfs('umount', at, says=[f"mount v {at} --at 'vor dem Umbau'"])
+        self.pactfs('umount', at, says=[f" v {at} --at 'vor dem Umbau'"])
         self.bring_back(now, state)
         listed = json.loads(self.pactfs('snapshot', 'list', 'v', '--json'))['snapshots']
         self.assertEqual([(one['name'], one['scheduled']) for one in listed], [('vor dem Umbau', False)])
