@@ -99,8 +99,7 @@ void node_lose(struct cluster_node *node, const char *why)
     sim_node_bury(&node->base);
     observer_excuse(node->cluster->observer, node->number);
     cluster_chunks_lost(node);
-    sim_disk_lose(node->base.disk);
-    home_renew(&node->home);
+    home_lose_store(&node->home);
     node->base.formatted = false;
     node->lost = true;
     node->rotten = false;

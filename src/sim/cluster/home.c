@@ -373,10 +373,15 @@ void home_bury(struct sim_home *home)
     home->guard = NULL;
 }
 
-void home_renew(struct sim_home *home)
+void home_lose_store(struct sim_home *home)
 {
     struct sim_homes *homes = home->homes;
+    struct sim_disk *disk = homes->ops->disk(home);
+    const struct incarnation_home before = home_on_disk(disk);
     char key[REGISTRY_KEY_MAX + 1];
+    sim_disk_lose(disk);
+    if (incarnation_outdates(home_registered(homes, home->number), &before))
+        return;
     homes->may_be_outdated = true; /* by a change that is still on its way */
     sim_registry_set(homes->registry, record_key_number(key, "incarnation", home->number),
                      (struct bytes){NULL, 0});

@@ -86,8 +86,8 @@ struct rm_guard *home_start(struct sim_home *home, struct env *env, struct store
 void home_closes(struct sim_home *home, const struct replica_manager *manager, struct store *store);
 /* The process has died or ended, if there was one. */
 void home_bury(struct sim_home *home);
-/* The store is lost, and the simulated disk with it, but the home is not outdated. */
-void home_renew(struct sim_home *home);
+/* The store is lost, and the simulated disk with it. The home is outdated only if it was before. */
+void home_lose_store(struct sim_home *home);
 
 struct incarnation_id home_registered(const struct sim_homes *homes, uint32_t number);
 struct incarnation_home home_on_disk(const struct sim_disk *disk);

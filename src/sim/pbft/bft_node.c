@@ -61,8 +61,7 @@ void bft_node_die(struct bft_node *node, bool cut, const char *why)
 void bft_node_lose(struct bft_node *node)
 {
     sim_node_bury(&node->base);
-    sim_disk_lose(node->base.disk);
-    home_renew(&node->home);
+    home_lose_store(&node->home);
     node->base.formatted = false;
     node->lost = true;
     sim_node_say(node, "loses its disk");
