@@ -39,7 +39,9 @@ REFUSALS = (
 
 def suggestion(done):
     """The last command of a message."""
-    return re.findall(r': (pactfs (?:(?!: pactfs ).)*)$', done.stdout + done.stderr, re.M)[-1]
+    commands = re.findall(r': (pactfs (?:(?!: pactfs ).)*)$', done.stdout + done.stderr, re.M)
+    assert commands, f'no command is suggested: {done.stdout}{done.stderr}'
+    return commands[-1]
 
 
 class Suggestions(site.Case):

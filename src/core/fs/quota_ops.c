@@ -313,8 +313,10 @@ static enum err look_above(struct fs_call *call, uint64_t tree, struct quota_rep
     return OK;
 }
 
-/* How far is counting? Of directories nobody knows beforehand how much there is. */
-static enum err look_how_far(struct fs_call *call, struct quota_report *r)
+/* How far is counting? Of directories nobody knows beforehand how much there is.
+ * NODATA: the account has no quota, and its usage is being removed, so it would be wrong. */
+static enum err look_how_far(struct fs_call *call, const struct quota_state *state,
+                             struct quota_report *r)
 {
     struct quota_head head;
     struct ws_scan marks;
@@ -329,6 +331,8 @@ static enum err look_how_far(struct fs_call *call, struct quota_report *r)
     enum err err = get_head(call, &head);
     if (err != OK || head.counted == UINT64_MAX)
         return err == ERR_NODATA ? OK : err;
+    if (head.ending && state->origin == QUOTA_UNLIMITED)
+        return ERR_NODATA;
     r->counted = head.ending ? 0 : (uint32_t)(head.counted / (head.last / 100 + 1));
     if (r->counted > 99)
         r->counted = 99; /* what was made since is left */
@@ -343,7 +347,7 @@ static enum err look_at(struct fs_call *call, struct quota_account account, stru
         return err;
     *r = quota_report_of(&state, &call->volume->retention);
     err = look_above(call, state.limit.above, r);
-    return err == OK ? look_how_far(call, r) : err;
+    return err == OK ? look_how_far(call, &state, r) : err;
 }
 
 static enum err get_one(struct fs_call *call, struct quota_account account)

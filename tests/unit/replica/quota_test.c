@@ -778,10 +778,19 @@ static void a_new_quota_counts_unlinked_open_files(void **)
     fixture_free(&f);
 }
 
+static void assert_none_is_listed(struct fixture *f)
+{
+    struct request request = {};
+    request_for(&request, FS_GETXATTR, FS_ROOT_INO);
+    request.op.name = text_bytes(QUOTA_ATTRIBUTE_ALL "0");
+    assert_int_equal(fixture_run(f, &request, nullptr), OK);
+    assert_int_equal(request.result.value.len, 0);
+    request_free(&request);
+}
+
 static void the_quota_of_a_removed_directory_is_not_listed(void **)
 {
     struct fixture f;
-    struct request request = {};
     fixture_new(&f, nullptr);
     const uint64_t dir = make(&f, FS_MKDIR, FS_ROOT_INO, "d", ANNA);
     assert_int_equal(limit(&f, dir, QUOTA_ATTRIBUTE, "bytes=65536"), OK);
@@ -789,11 +798,22 @@ static void the_quota_of_a_removed_directory_is_not_listed(void **)
     assert_int_equal(ask(&f, &(struct asked){.code = FS_RMDIR, .ino = FS_ROOT_INO, .name = "d"}),
                      OK);
     settle(&f);
-    request_for(&request, FS_GETXATTR, FS_ROOT_INO);
-    request.op.name = text_bytes(QUOTA_ATTRIBUTE_ALL "0");
-    assert_int_equal(fixture_run(&f, &request, nullptr), OK);
-    assert_int_equal(request.result.value.len, 0);
-    request_free(&request);
+    assert_none_is_listed(&f);
+    fixture_free(&f);
+}
+
+static void no_usage_is_shown_once_the_last_quota_is_deleted(void **)
+{
+    struct fixture f;
+    fixture_new(&f, nullptr);
+    make(&f, FS_MKNOD, FS_ROOT_INO, "file", ANNA);
+    assert_int_equal(limit(&f, FS_ROOT_INO, OF_ANNA, "bytes=65536"), OK);
+    settle(&f);
+    assert_int_equal(limit(&f, FS_ROOT_INO, OF_ANNA, nullptr), OK);
+    const struct asked usage = {.code = FS_GETXATTR, .ino = FS_ROOT_INO, .name = OF_ANNA};
+    assert_int_equal(ask(&f, &usage), ERR_NODATA);
+    assert_none_is_listed(&f);
+    assert_int_not_equal(records(&f, QUOTA_USER), 0); /* the counts are not removed yet */
     fixture_free(&f);
 }
 
@@ -967,6 +987,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(metadata_has_a_bound),
         cmocka_unit_test(a_new_quota_counts_unlinked_open_files),
         cmocka_unit_test(the_quota_of_a_removed_directory_is_not_listed),
+        cmocka_unit_test(no_usage_is_shown_once_the_last_quota_is_deleted),
         cmocka_unit_test(last_versions_count_beyond_the_retention),
         cmocka_unit_test(emptied_files_do_not_hide_their_versions),
         cmocka_unit_test(no_change_leaves_a_charge_behind),
