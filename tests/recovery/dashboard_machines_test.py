@@ -70,7 +70,7 @@ class Machines(Faults):
         """Gamma misses the primary, but beta reaches both."""
         self.make_alpha_primary()
         self.nodes['gamma'].cut_from(self.nodes['alpha'])
-        self.await_text('matters', 'cannot reach a running node')
+        self.await_text('matters', 'cannot reach (a running node|running nodes)')  # one of the two may notice first
         self.await_text('seen', 'as beta saw it')
         self.assertNotRegex(self.text('document.body'), 'Unavailable:|alpha does not answer\n')
         self.nodes['gamma'].rejoin(self.nodes['alpha'])
