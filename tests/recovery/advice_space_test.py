@@ -192,6 +192,7 @@ class Disks(advice.Case):
         with advice.ends(node, 'space-low', 'volume-deleted') as doctor:
             doctor.follow('free-space', 'Deleted volumes fill the disk of n1')
         node.wait_healthy('v')
+        until('the purged replica is removed', lambda: len(os.listdir(f'{node.home}/volumes')) == 1)
         os.unlink(f'{node.home}/other')
         other = leave_free(node.home, 10 * MIB)
         with advice.ends(node, 'space-low') as doctor:
@@ -212,9 +213,11 @@ class Disks(advice.Case):
         site.write(f'{where}/file', DATA * 40)
         node.run('snapshot', 'create', 'v', 'old')
         os.unlink(f'{where}/file')
-        leave_free(node.home, 32 * MIB)  # or the chunks would move there
+        until('rebalancing has moved all chunks to the emptier disk', lambda: not site.chunk_files(node.home))
+        leave_free(node.home, 32 * MIB)  # or they would move back
         run('mount', '-o', f'remount,size={(os.statvfs(disk).f_blocks - os.statvfs(disk).f_bavail) * 4096 + MIB}', disk)
         with advice.ends(node, 'space-low') as doctor:
+            doctor.wait('it names the snapshot', lambda: 'snapshot delete v old' in doctor.output())
             doctor.follow('free-space', f'their earlier states, fill the disk {re.escape(disk)} of n1')
         until('the chunks are gone', lambda: not site.chunk_files(disk))
 
