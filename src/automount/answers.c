@@ -35,12 +35,13 @@
 struct space_waiter {
     struct space_waiter *next;
     fuse_req_t request;
+    enum { WAITS_FOR_NAME, WAITS_AT_TRIGGER, WAITS_TO_LIST } kind;
     uint64_t since_ms;
     struct space_cell *cell;
-    char path[VOLUME_PATH_MAX]; /* that it looks up, unless it is at a trigger */
+    char path[VOLUME_PATH_MAX]; /* that it looks up */
     bool ours, looks;
     bool has_missed;            /* the cell is asked for its sake */
-    struct space_node *trigger; /* whose trigger it is at, or NULL */
+    struct space_node *trigger; /* whose trigger it is at */
     uint64_t graft;             /* that it waits for; 0: it has not asked for one */
 };
 
@@ -208,9 +209,27 @@ static bool decide_at_trigger(struct space_waiter *waiter)
            refuse(waiter, ESTALE);
 }
 
+/* N6. The program may enter a listed volume at once, which needs its pin (N2). */
+static bool decide_listing(const struct space_waiter *waiter)
+{
+    struct space_cell *cell = waiter->cell;
+    const bool has_list = cell->round || cell->count > 2; /* or has inherited one */
+    const bool may_wait = !waiter->ours && !cell->space->ending && !is_late(waiter);
+    if (may_wait && !has_list)
+        space_refresh(cell, SPACE_AGAIN_MS);
+    if (may_wait && (!has_list || awaits_list(waiter, SPACE_STALE_MS) || cell->pinning))
+        return false;
+    if (!has_list)
+        return refuse(waiter, ETIMEDOUT);
+    fuse_reply_open(waiter->request, &(struct fuse_file_info){});
+    return true;
+}
+
 static bool decide(struct space_waiter *waiter)
 {
-    return waiter->trigger ? decide_at_trigger(waiter) : decide_name(waiter);
+    return waiter->kind == WAITS_FOR_NAME     ? decide_name(waiter)
+           : waiter->kind == WAITS_AT_TRIGGER ? decide_at_trigger(waiter)
+                                              : decide_listing(waiter);
 }
 
 void space_answer(struct space *space)
@@ -247,7 +266,8 @@ static bool turn_away(fuse_req_t req, fuse_ino_t ino)
     if (!node || space_is_ours(fuse_req_ctx(req)->pid))
         return false;
     if (ino & SPACE_TRIGGER) {
-        decide_or_wait((struct space_waiter){.request = req, .cell = node->cell, .trigger = node});
+        decide_or_wait((struct space_waiter){
+            .request = req, .kind = WAITS_AT_TRIGGER, .cell = node->cell, .trigger = node});
         return true;
     }
     if (!space_failed(node))
@@ -302,7 +322,7 @@ static void look_up_name(struct space_node *dir, const char *name, fuse_req_t re
 {
     struct space_cell *cell = dir->cell;
     const int pid = fuse_req_ctx(req)->pid;
-    struct space_waiter waiter = {.request = req, .cell = cell};
+    struct space_waiter waiter = {.request = req, .kind = WAITS_FOR_NAME, .cell = cell};
     const int length = snprintf(waiter.path, sizeof waiter.path, "%s%s%s", dir->path,
                                 dir->parent ? "/" : "", name);
     if (strcmp(waiter.path, SPACE_INNER) == 0) {
@@ -312,7 +332,7 @@ static void look_up_name(struct space_node *dir, const char *name, fuse_req_t re
     } else if (length >= (int)sizeof waiter.path || !volume_path_sound(waiter.path)) {
         fuse_reply_err(req, ENOENT);
     } else {
-        waiter.looks = space_only_looks(cell->space, pid) && !space_caller_makes(pid);
+        waiter.looks = space_only_looks(cell->space, pid) && !space_caller_enters(pid);
         waiter.ours = !waiter.looks && space_is_ours(pid);
         if (!waiter.ours)
             space_refresh(cell, USE_MS);
@@ -391,8 +411,17 @@ static void op_access(fuse_req_t req, fuse_ino_t ino, int mask)
 
 static void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *file)
 {
-    if (!is_turned_away(req, ino))
+    struct space *space = fuse_req_userdata(req);
+    pthread_mutex_lock(&space->lock);
+    const struct space_node *dir = node_at(space, ino);
+    if (dir && !space_is_volume(dir))
+        decide_or_wait((struct space_waiter){.request = req,
+                                             .kind = WAITS_TO_LIST,
+                                             .cell = dir->cell,
+                                             .ours = space_is_ours(fuse_req_ctx(req)->pid)});
+    else if (!turn_away(req, ino))
         fuse_reply_open(req, file);
+    pthread_mutex_unlock(&space->lock);
 }
 
 struct listing {

@@ -91,7 +91,7 @@ static struct system_call call_of(int pid)
 }
 
 /* The address of the path that the call makes; 0: it makes none. */
-static unsigned long long new_path_of(int pid)
+static unsigned long long new_path_of(struct system_call call)
 {
     static const struct {
         long number;
@@ -103,16 +103,16 @@ static unsigned long long new_path_of(int pid)
                  {SYS_link, 1}
 #endif
     };
-    const struct system_call call = call_of(pid);
     for (size_t i = 0; i < sizeof calls / sizeof *calls; i++)
         if (calls[i].number == call.number)
             return call.arguments[calls[i].argument];
     return 0;
 }
 
-bool space_caller_makes(int pid)
+bool space_caller_enters(int pid)
 {
-    return new_path_of(pid) != 0;
+    const struct system_call call = call_of(pid);
+    return new_path_of(call) != 0 || call.number == SYS_openat || call.number == SYS_openat2;
 }
 
 /* Only the pages that the kernel has just read. Another one could have to come from a file. */
@@ -137,7 +137,7 @@ static bool read_path(int pid, unsigned long long address, char path[PATH_MAX])
 bool space_caller_makes_name(int pid, const char *dir, const char *name)
 {
     char path[PATH_MAX], *rest = path;
-    const unsigned long long address = new_path_of(pid);
+    const unsigned long long address = new_path_of(call_of(pid));
     const char *last = "";
     bool is_found = false; /* DIR/NAME */
     if (!address || !read_path(pid, address, path))

@@ -95,11 +95,14 @@ static void *follow(void *ctx)
         json_decref(refusal);
         cell->asked_ms = began;
         cell->woken = false; /* who needs a later question says so again */
+        cell->pinning = true;
         space_answer(space);
         if (space->maps && !cell->silent)
             space_map_cell(cell);
         if (!cell->silent)
             pin_all(cell);
+        cell->pinning = false;
+        space_answer(space);
         if (!space->maps)
             space_mount_due(space);
         rest(cell);
@@ -126,6 +129,14 @@ bool space_follow(struct space *space)
         pthread_detach(thread);
     }
     pthread_condattr_destroy(&clock);
+    return true;
+}
+
+bool space_is_ready(const struct space *space)
+{
+    for (uint32_t i = 0; i < space->cell_count; i++)
+        if (!space->cells[i].asked_ms || space->cells[i].pinning)
+            return false;
     return true;
 }
 

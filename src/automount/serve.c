@@ -25,6 +25,7 @@
 #include "node/journal.h"
 #include "node/service.h"
 
+#define START_MS 5u    /* until it is ready */
 #define TICK_MS  100u  /* while programs wait */
 #define IDLE_MS  1000u /* otherwise */
 #define TABLE_MS 1000u /* between two looks at the table of mounts, at least */
@@ -136,7 +137,22 @@ static void receive(struct fuse_session *session, struct fuse_buf *buf, struct p
         device->fd = -1;
 }
 
-static void loop(struct space *space, struct fuse_session *session)
+/* False: it is too early. The threads of the cells need this one to answer them first. */
+static bool announce(struct space *space, int ready_fd)
+{
+    pthread_mutex_lock(&space->lock);
+    const bool is_ready = space_is_ready(space);
+    pthread_mutex_unlock(&space->lock);
+    if (!is_ready)
+        return false;
+    if (ready_fd >= 0)
+        setsid(); /* before, it was in the group of whoever mounts (admin/start.c) */
+    service_answer(ready_fd, json_pack("{s:b, s:I}", "ok", 1, "pid", (json_int_t)getpid()));
+    service_ready();
+    return true;
+}
+
+static void loop(struct space *space, struct fuse_session *session, int ready_fd)
 {
     struct fuse_buf buf = {.mem = NULL};
     struct pollfd events[] = {
@@ -144,8 +160,10 @@ static void loop(struct space *space, struct fuse_session *session)
         {.fd = open("/proc/self/mounts", O_RDONLY | O_CLOEXEC), .events = POLLPRI}};
     struct table_watch table = {.changed = true};
     struct ticks ticks = {};
-    while (tick(space, &ticks)) {
-        int ready = poll(events, 2, (int)(table.changed ? TICK_MS : ticks.pause_ms));
+    for (bool announced = false; tick(space, &ticks);) {
+        announced = announced || announce(space, ready_fd);
+        const uint32_t pause_ms = !announced ? START_MS : table.changed ? TICK_MS : ticks.pause_ms;
+        int ready = poll(events, 2, (int)pause_ms);
         table.changed = table.changed || (ready > 0 && events[1].revents);
         watch(&table);
         if (ready > 0 && events[0].revents)
@@ -267,12 +285,8 @@ int space_serve(struct space *space, int ready_fd)
             fuse_session_unmount(session);
         return EXIT_FAILED;
     }
-    if (ready_fd >= 0)
-        setsid(); /* before, it was in the group of whoever mounts (admin/start.c) */
-    service_answer(ready_fd, json_pack("{s:b, s:I}", "ok", 1, "pid", (json_int_t)getpid()));
-    service_ready();
     journal("%s is served by pactfs %s", space->dir, PACTFS_VERSION);
-    loop(space, session);
+    loop(space, session, ready_fd);
     if (is_mounted() && space->device >= 0) /* else DIR may be somebody else's by now */
         mounted_release(space->dir, MNT_DETACH | UMOUNT_NOFOLLOW);
     else if (is_mounted())

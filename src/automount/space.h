@@ -16,7 +16,9 @@
  *       and all below it get new nodes with new inode numbers. The kernel then detaches the old
  *       mounts, which end with their last open file.
  *   N5  A node is not replaced while a mount on it, or below it, is starting: that goes by path.
- *   N6  While the cell answers, no path is resolved by a list that is older than SPACE_STALE_MS.
+ *   N6  While the cell answers, no path is resolved, and no directory is listed, by a list that is
+ *       older than SPACE_STALE_MS. A cell that has never answered cannot be listed: a backup would
+ *       take it for empty.
  *   N7  Inner volumes are mounted with their outer one, and stay; a program enters the outer one
  *       when they are there. Triggers alone would not do: a descriptor with O_PATH, as cp opens for
  *       its target, reaches a trigger without a request, and is then useless.
@@ -102,6 +104,7 @@ struct space_cell {
     uint64_t missed_ms; /* when the cell was last asked in vain for a name */
     uint32_t rest_ms;   /* until it is asked again, unless a program wants to know */
     bool silent;        /* it had not answered */
+    bool pinning;       /* N2: the kernel may not know the newest names yet */
 };
 
 struct space {
@@ -166,6 +169,8 @@ void space_note_trouble(struct space_node *node, const char *trouble);
 bool space_follow(struct space *space);
 /* Asks the cell again, if the last question is older than that. With the lock. */
 void space_refresh(struct space_cell *cell, uint32_t age_ms);
+/* Has each cell been asked, and does the kernel know its names? With the lock. */
+bool space_is_ready(const struct space *space);
 
 /* --- volumes.c: mounting them --- */
 
@@ -198,9 +203,10 @@ bool space_is_ours(int pid);
 /* N1. With the lock. */
 void space_note_lister(struct space *space, int pid);
 bool space_only_looks(struct space *space, int pid);
-/* Is it about to make something? Of all calls, the kernel begins only these not anew when a look
- * into a directory ends with ESTALE. Who may not know, takes them for looks. */
-bool space_caller_makes(int pid);
+/* Is it about to make or open something? ESTALE would not lead it into the volume: the kernel does
+ * not repeat a call that makes a name, and a descriptor with O_PATH stays in the empty directory.
+ * False if /proc does not tell. */
+bool space_caller_enters(int pid);
 /* Is it about to make `name` directly in a directory that is called `dir`? */
 bool space_caller_makes_name(int pid, const char *dir, const char *name);
 /* Is it in a statx(2) that shall mount nothing, as ls -l is? */

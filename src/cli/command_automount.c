@@ -312,12 +312,14 @@ int command_names(const struct arguments *arguments)
 static int unmount_volume(const char *dir, bool force, bool *incomplete)
 {
     char home[HOME_PATH_MAX];
-    struct mount_entry entry;
+    struct mount_entry entry, left;
     if (!mounts_home_of(dir, home) || !mounts_find(home, dir, &entry))
         return EXIT_DONE; /* it has gone meanwhile, or ends with the rest */
     hint_home(home, false);
     json_t *answer = mounts_stop(home, &entry, force);
-    int code = answer_ok(answer) ? EXIT_DONE : complain_answer(answer);
+    /* The mount of an idle or deleted volume ends by itself, perhaps just now. */
+    const bool is_gone = answer_ok(answer) || !mounts_find(home, dir, &left);
+    int code = is_gone ? EXIT_DONE : complain_answer(answer);
     if (code == EXIT_DONE && mounts_report_missing(&entry, answer) != EXIT_DONE)
         *incomplete = true;
     json_decref(answer);

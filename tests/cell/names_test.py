@@ -93,7 +93,7 @@ class Names(cell.Case):
         top = os.path.join(self.dir, '@')
         self.assertEqual(os.readlink(top), 'lab')
         self.assertEqual(sorted(os.listdir(self.dir)), ['@', 'lab'])
-        self.wait_for('the list', lambda: len(os.listdir(top)) == RECORDS + 2)
+        self.assertEqual(len(os.listdir(top)), RECORDS + 2)
         self.assertNotIn('mine', os.listdir(top))
         for name in os.listdir(top):
             self.assertTrue(os.path.isdir(os.path.join(top, name)))

@@ -153,6 +153,26 @@ class Tree(site.Case):
         self.node.run('umount', self.lab)
         self.assertEqual(mounts_below(str(self.lab)), [])
 
+    def test_a_new_tree_can_be_copied_at_once(self):
+        """rsync lists a directory, and opens each volume in it with O_PATH before it reads that."""
+        for name, path in ('outer', 'proj/apollo'), ('inner', 'proj/apollo/raw'), ('other', 'other'):
+            self.create(name, path)
+            where = self.node.mount(name)
+            site.write(f'{where}/file', name.encode())
+            self.node.umount(where)
+        copy = pathlib.Path(self.path('copy'))
+        self.node.shell(f'pactfs mount --all {self.lab} --cell lab && rsync -a {self.lab}/ {copy}')
+        self.assertEqual({str(file.relative_to(copy).parent): file.read_text() for file in copy.rglob('file')},
+                         {'proj/apollo': 'outer', 'proj/apollo/raw': 'inner', 'other': 'other'})
+
+    def test_a_silent_cell_does_not_look_empty(self):
+        self.create('v', 'v')
+        self.node.down()
+        self.mount_tree()
+        self.assertRaises(TimeoutError, os.listdir, self.lab)
+        self.node.up()
+        self.assertEqual(until('it is listed', lambda: subprocess.run(['ls', self.lab], capture_output=True, check=False).stdout), b'v\n')
+
     def test_a_directory_stays_while_a_mount_point_lies_below(self):
         self.create('top', 'top')
         for name in 'x', 'y':
