@@ -14,6 +14,7 @@
 
 #include "admin/hint.h"
 #include "admin/resolve.h"
+#include "admin/tree.h"
 #include "admin/wait.h"
 #include "backup/settings.h"
 #include "cli/cli.h"
@@ -169,38 +170,61 @@ static bool has_chosen_path(const json_t *volume)
     return path && strcmp(path, answer_text(volume, "name")) != 0;
 }
 
+static bool is_path_free(const struct cell_home *home, const char *path)
+{
+    struct tree_rows rows = {};
+    bool is_free = true;
+    json_decref(tree_ask(home, CELL_ASK_MS, &rows));
+    for (size_t i = 0; i < rows.count; i++)
+        is_free &= strcmp(rows.at[i].path, path) != 0;
+    free(rows.at);
+    return is_free;
+}
+
+static int set_path(const struct arguments *arguments, const char *home, const char *name,
+                    const char *path)
+{
+    return run_command(
+        arguments, home,
+        option_given(arguments, "--yes")
+            ? (const char *[]){"volume", "set", "--yes", "--path", path, "--", name, NULL}
+            : (const char *[]){"volume", "set", "--path", path, "--", name, NULL});
+}
+
 /* After the files, because the path may put mount points of inner volumes into this one. It is no
- * failure if the path is taken, as when a copy is restored beside the original. */
-static void apply_path(const struct arguments *arguments, const char *path, const char *dir)
+ * failure if the path is taken, as when a copy is restored beside the original, or if the volume
+ * was given another. */
+static int apply_path(const struct arguments *arguments, const char *path, const char *dir)
 {
     struct place place;
     struct cell_home *home = path && backup_place_mounted(dir, &place) && place.of_cell
                                  ? cell_home_at(place.home)
                                  : NULL;
     if (!home)
-        return;
+        return EXIT_DONE;
     json_auto_t *volume = cell_ask_patiently(
         home, cell_request("volume-show", "volume", volume_key(&place.id)), CELL_ASK_MS);
-    const char *name = answer_text(volume, "name");
+    const bool has_other = answer_ok(volume) && has_chosen_path(volume);
+    const bool is_due = !has_other && is_path_free(home, path);
     free(home);
-    if (strcmp(answer_text(volume, "path"), path) == 0)
-        return;
-    if (!answer_ok(volume) || has_chosen_path(volume) ||
-        run_command(arguments, place.home,
-                    (const char *[]){"volume", "set", "--path", path, "--", name, NULL}) !=
-            EXIT_DONE)
-        (void)complain("warning: the volume has not got the backup's path. To put it there later: "
-                       "pactfs volume set %s --path %s",
-                       place.volume, shell_word(path));
+    if (strcmp(answer_text(volume, "path"), path) == 0 ||
+        (answer_ok(volume) && !has_other &&
+         set_path(arguments, place.home, answer_text(volume, "name"), path) == EXIT_DONE))
+        return EXIT_DONE;
+    (void)complain("%sthe volume has not got the backup's path. To put it there later: "
+                   "pactfs volume set %s --path %s",
+                   is_due ? "the files are restored, but " : "warning: ", place.volume,
+                   shell_word(path));
+    return is_due ? EXIT_FAILED : EXIT_DONE;
 }
 
 int restore_volume_finish(const struct arguments *arguments, const struct restore *r)
 {
     json_t *settings = settings_of(r);
-    int code = settings_apply_quotas(settings, &r->chain->tree, r->dir);
-    apply_path(arguments, json_get_string(settings, "path"), r->dir);
+    const int quotas = settings_apply_quotas(settings, &r->chain->tree, r->dir);
+    const int path = apply_path(arguments, json_get_string(settings, "path"), r->dir);
     json_decref(settings);
-    return code;
+    return quotas != EXIT_DONE ? quotas : path;
 }
 
 static bool has_named(const json_t *rows, const char *name)

@@ -82,6 +82,18 @@ class Settings(site.Case):
         node.json('backup', 'restore', target, self.path('again'), '--create', 'again')
         self.assertEqual([node.json('volume', 'show', name)['path'] for name in ('copy', 'placed', 'again')], ['copy', 'elsewhere', 'home/ann'])
 
+    def test_path_around_another_volume(self):
+        node, = self.cell(1)
+        target = self.path('backups')
+        node.create('outer', 'replicas=1', '--path', 'proj')
+        node.run('backup', 'create', 'outer', target)
+        node.run('volume', 'delete', 'outer', '--yes')
+        node.create('inner', 'replicas=1', '--path', 'proj/raw')
+        refusal = node.run('backup', 'restore', target, self.path('first'), '--create', 'first', code=1)
+        self.assertRegex(refusal.stderr, '(?s)add --yes.*the files are restored')
+        node.run('backup', 'restore', target, self.path('second'), '--create', 'second', '--yes')
+        self.assertEqual([node.json('volume', 'show', name)['path'] for name in ('first', 'second')], ['first', 'proj'])
+
     def test_local_volume_and_dry_runs(self):
         machine, where, target = self.machine('local'), self.path('mount'), self.path('backups')
         machine.up('--mount', where)

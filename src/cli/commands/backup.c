@@ -71,10 +71,11 @@ static const struct verb verbs[] = {
          FLAGS(CHOICE, OVERWRITE("overwrite existing files; otherwise they stay"),
                FLAG("--create", "NAME", "first create this volume, and mount it at DIR"),
                FLAG("--files-only", NULL, "restore no contract, quotas, labels or snapshots"),
-               ENCRYPTION, BUCKET,
+               ENCRYPTION, BUCKET, YES,
                FLAG("--dry-run", NULL, "list the files that exist in DIR, or cannot be restored")),
      .examples = "pactfs backup restore /media/usb/backups ~/restored --only thesis --at '2d ago'\n"
                  "pactfs backup restore /media/usb/backups ~/work --create work",
+     .asks = "encloses other volumes with the saved path",
      .run = command_backup_restore},
     {.name = "verify check",
      .words = "TARGET",
