@@ -121,8 +121,11 @@ enum err resolve_new_home(const char *word, char out[HOME_PATH_MAX], struct stor
 /* The same for a home that should exist. If none is named and the default one is missing, it is
  * the home of the only cell that this user has joined. */
 enum err resolve_home(const char *word, char out[HOME_PATH_MAX], struct store_error *error);
-/* Makes the directories above the default home. */
-void make_default_parents(const char *home);
+/* For a command that may create the home that `word` names, as above. PERM: root would follow
+ * another user's link to it (node/home.h, H4). */
+enum err check_home_links(const char *word, struct store_error *error);
+/* Makes the directories above the default home, unless root would refuse it. An exit code. */
+int make_default_parents(const char *home);
 /* True when `inner` is `outer` or lies in it; both resolved. */
 bool path_inside(const char *inner, const char *outer);
 

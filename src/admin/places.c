@@ -3,6 +3,7 @@
  * places.c: paths as people type them, made absolute.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "admin/own_cells.h"
 #include "core/base/assert.h"
 #include "io/fuse/mount.h"
+#include "io/nofollow.h"
 #include "node/discovery/homes.h"
 
 static enum err too_long(struct store_error *error)
@@ -164,15 +166,30 @@ enum err resolve_home(const char *word, char out[HOME_PATH_MAX], struct store_er
     return OK;
 }
 
-void make_default_parents(const char *home)
+enum err check_home_links(const char *word, struct store_error *error)
+{
+    const char *named = word ? word : getenv("PACTFS_HOME");
+    const int fd = named && geteuid() == 0 ? open_named(named, O_PATH | O_DIRECTORY, 0) : -1;
+    if (fd >= 0)
+        close(fd);
+    else if (named && geteuid() == 0 && errno == ELOOP)
+        return err_say(error, ERR_PERM, "%.300s: %s", named, open_error(ELOOP));
+    return OK;
+}
+
+int make_default_parents(const char *home)
 {
     char path[HOME_PATH_MAX];
+    struct store_error error;
+    if (access(home, F_OK) != 0 && home_secure(home, HOME_TRUSTS_CALLER, &error) != OK)
+        return complain("%s", error.text);
     snprintf(path, sizeof path, "%s", home);
     for (char *slash = path + 1; (slash = strchr(slash, '/')); slash++) {
         *slash = 0;
         mkdir(path, 0700); /* what fails here fails again, with a sentence, when the home is made */
         *slash = '/';
     }
+    return EXIT_DONE;
 }
 
 bool path_inside(const char *inner, const char *outer)

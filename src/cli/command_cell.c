@@ -103,13 +103,15 @@ static int new_home(const struct arguments *arguments, const char *word, char ho
 {
     struct store_error error = {""};
     const char *given = word ? word : option_value(arguments, "--home");
-    enum err err = resolve_new_home(given, home, &error);
+    enum err err = check_home_links(given, &error);
+    if (err == OK)
+        err = resolve_new_home(given, home, &error);
     if (err != OK)
         return complain_error(&error, err);
     if (option_given(arguments, "--service") && unit_check(home) != EXIT_DONE)
         return EXIT_FAILED;
-    if (!given)
-        make_default_parents(home);
+    if (!given && make_default_parents(home) != EXIT_DONE)
+        return EXIT_FAILED;
     hint_home(home, !joins);
     return EXIT_DONE;
 }

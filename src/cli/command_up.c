@@ -365,6 +365,9 @@ static int up_cell(const struct up *up)
 static enum err choose_home(const struct arguments *arguments, char home[HOME_PATH_MAX],
                             struct store_error *error)
 {
+    const enum err err = check_home_links(arguments->words[0], error);
+    if (err != OK)
+        return err;
     return option_given(arguments, "--mount") ? resolve_new_home(arguments->words[0], home, error)
                                               : resolve_home(arguments->words[0], home, error);
 }
@@ -416,8 +419,8 @@ static int start_up(struct up *up)
     if (option_given(arguments, "--listen"))
         return complain("--listen is for a node of a cell, and %s is not the home of one",
                         up->home);
-    if (!arguments->words[0])
-        make_default_parents(up->home);
+    if (!arguments->words[0] && make_default_parents(up->home) != EXIT_DONE)
+        return EXIT_FAILED;
     leaving_await(up->home);
     if (!client_open(&client, up->home))
         return start_new(up);

@@ -206,8 +206,8 @@ static enum err refuse_owner(const char *path, uid_t owner, struct store_error *
 {
     return err_say(error, ERR_PERM,
                    "%.200s belongs to user %u, who could redirect root's writes in the home. Run "
-                   "pactfs as that user (sudo -u), or give the home to root (chown -R), in a "
-                   "directory such as /srv.",
+                   "pactfs as that user (sudo -u), or use a home in a directory such as /srv. Move "
+                   "an existing home there, and then give it to root (chown -R).",
                    path, owner);
 }
 

@@ -45,6 +45,23 @@ class Links(volume.Case):
         self.good(*backup)
         self.assertEqual(os.stat(self.home).st_mode & 0o022, 0)
 
+    def test_link_to_a_new_home(self):
+        self.outside = f'{self.top}/empty'
+        os.mkdir(self.outside)
+        self.plant(f'{self.top}/link')
+        for words in ('up', '--mount', f'{self.top}/mount'), ('init', '--no-start', '--listen', '127.0.0.1:4700'):
+            self.bad(*words, f'{self.top}/link', says=['a symbolic link is in the way'])
+        self.assertEqual(os.listdir(self.outside), [])
+
+    def test_a_refused_default_home_leaves_nothing(self):
+        login = f'{self.top}/ann'
+        os.mkdir(login)
+        os.chown(login, USER, USER)
+        with mock.patch.dict(os.environ, HOME=login, XDG_DATA_HOME='', PACTFS_HOME=''):
+            for words in ('up', '--mount', f'{self.top}/mount'), ('init', '--no-start', '--listen', '127.0.0.1:4700'), ('demo', '--mount', f'{self.top}/mount'):
+                self.bad(*words, says=[f'{login} belongs to user {USER}'])
+                self.assertEqual(os.listdir(login), [])
+
     def test_output_file(self):
         record = ['record', self.top, '--workload', 'register', '--operations', '5', '--output']
         self.plant(f'{self.top}/history')

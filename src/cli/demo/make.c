@@ -86,7 +86,8 @@ static int choose_addresses(struct demo *demo)
 
 int demo_make_dir(const struct demo *demo)
 {
-    make_default_parents(demo->dir);
+    if (make_default_parents(demo->dir) != EXIT_DONE)
+        return EXIT_FAILED;
     if (mkdir(demo->dir, 0700) == 0)
         return EXIT_DONE;
     if (errno == EEXIST && rmdir(demo->dir) == 0 && mkdir(demo->dir, 0700) == 0)
