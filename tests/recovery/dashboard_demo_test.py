@@ -87,7 +87,8 @@ class Demo(Faults):
         self.demo('cut 1')
         self.page.run(f'[...{DEMO}.querySelectorAll("button")].find(button => button.textContent === "Refresh").click()')
         self.page.wait('/^Unavailable/.test(headline.textContent)', seconds=9)
-        self.await_text(f'{DEMO}.querySelector(".copies")', r'alpha (away|.*partitioned)[^]*beta (away|.*partitioned)')
+        for node in 'alpha', 'beta':
+            self.await_text(f'{DEMO}.querySelector(".copies")', f'{node} (away|.*partitioned)')
         self.page.run(f'{DEMO}.querySelector("details").open = false')
         self.demo('heal')
         self.await_health()
