@@ -198,9 +198,12 @@ class TwoNodes(Case):
         fcntl.lockf(of_a, fcntl.LOCK_EX)
         self.assertEqual((os.pread(of_b, 9, 0), sorted(os.listdir(b.parent))), (b'of b', ['a', 'b']))
         save(a / 'cached', 'under a lease')
+        os.fsync(of_a)  # also sends the version that the close has made
 
         admin.run('grant', 'set', 'work', '--read-only')
-        self.wait_for('its leases have ended', lambda: error_of(save, a / 'cached', '') == 'EROFS' == error_of(os.pwrite, of_a, b'o', 0))
+        # These reads await the end of the leases. Until then a write is buffered, and its refusal gives the holder of a lock EIO.
+        self.assertEqual([(work / 'projects/a' / name).read_text() for name in ('cached', 'file')], ['under a lease', 'of a'])
+        self.assertEqual([error_of(save, a / 'cached', ''), error_of(os.pwrite, of_a, b'o', 0)], ['EROFS'] * 2)
         self.assertEqual((work / 'projects/a/cached').read_text(), 'under a lease')
 
         admin.run('grant', 'create', 'work/projects/a', '--machine', 'web')

@@ -58,7 +58,7 @@ class Changing(site.Case):
                              ('versions=write(2y)', "'versions = write(366d)'"), ('versions=3 weeks', "'versions = write(21d)'"),
                              ('versions=forever', 'choose none, write(7d) or close(30d)'), ('page-cache=no', "'page-cache = off'"),
                              ('page-cache=yes', "'page-cache = on'"), ('cache=write-through', "'cache = write-through+invalidate'"),
-                             ('preset=large', 'pactfs volume set v data=chunks'), ('preset=edge', 'create a volume with preset = edge')):
+                             ('preset=large', 'Write data=chunks in its place'), ('preset=edge', 'create a volume with preset = edge')):
             self.assertIn(advice, self.refusal(word), word)
 
     def test_deleting_asks_on_a_terminal_and_fails_elsewhere(self):
@@ -158,7 +158,7 @@ class Changing(site.Case):
             os.unlink(f'{mount}/file')
         self.assertEqual(caught.exception.errno, errno.EROFS)
         self.node.release_mount(mount)
-        self.assertIn('pactfs mount --read-only v', self.node.run('umount', mount).stdout)
+        self.assertIn(f'pactfs mount v {mount} --read-only', self.node.run('umount', mount).stdout)
         self.assertIn('is writable', self.node.run('mount', 'v', self.node.mount('v'), '--read-only', code=1).stderr)
 
 
