@@ -715,6 +715,8 @@ See _docs/operate/backup.md_.
 
 	Exit code 4: an older backup was restored, because a newer one cannot be read.
 
+	It asks before it encloses other volumes with the saved path. Without a terminal it then needs *--yes*.
+
 	*--at* _TIME_
 		the last backup made by then, instead of the newest
 	*--snapshot* _NAME_
@@ -739,6 +741,8 @@ See _docs/operate/backup.md_.
 		for s3://: the region (default: us-east-1)
 	*--keys* _FILE_|-
 		for s3://: the access keys, as in pactfs s3 create
+	*--yes*
+		do not ask for confirmation
 	*--dry-run*
 		list the files that exist in DIR, or cannot be restored
 
