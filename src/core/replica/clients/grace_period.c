@@ -54,6 +54,8 @@ static bool responds(const struct clients *c, const struct session *session)
     const struct grant *recalled = session->recalled_grants.oldest;
     const bool overdue = session->write_back.presence != PRESENT ||
                          (recalled && now_ns(c) - recalled->since > c->timing.failover);
+    if (session->absence.succeeded) /* its last signs may be younger than the last tick */
+        return false;
     return session->write_back.progressed >= c->grace_looked ||
            (session->from && session->heard >= c->grace_looked && !overdue);
 }

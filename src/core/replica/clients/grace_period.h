@@ -16,6 +16,7 @@ struct session;
 struct absence {
     uint64_t ns; /* GP2 */
     bool evicted;
+    bool succeeded; /* GP5: an OPEN has named it, and none of its messages has come since */
 };
 
 /* In nanoseconds; 0: the session has none. */

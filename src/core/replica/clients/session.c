@@ -211,6 +211,7 @@ void session_heard(struct clients *c, struct session *session, uint32_t from,
     session->asker = m->visit.asker;
     holdings_heard(session);
     session->heard = now_ns(c);
+    session->absence.succeeded = false;
 }
 
 struct message session_answer(struct clients *c, const struct message *question, uint64_t id)

@@ -77,7 +77,7 @@ static void open(struct clients *c, uint32_t from, const struct message *m)
     }
     struct session *predecessor = session_find(c, m->session);
     if (predecessor) /* GP5 of grace_period.c */
-        predecessor->absence.evicted = true;
+        predecessor->absence.evicted = predecessor->absence.succeeded = true;
     /* Who asks again, maybe another primary, is given the same. */
     uint64_t id = m->serial > 1 ? m->serial >> 1 : 1;
     if (id >= CHUNK_HEAD_INO) /* the keys of chunks and quotas */
