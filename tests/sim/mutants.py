@@ -335,6 +335,8 @@ BY_HAND = (
     'equal_stamps_match',
     'transfer_trusts_stamps',
     'proposal_outlives_fence',
+    'exemption_ends_with_term',
+    'backup_repeats_proposal',
     'replaced_primary_reads_on',
     'sync_not_waited_for',
     'nothing_forgotten',

@@ -35,6 +35,8 @@
     X(equal_stamps_match, "a record of another timeline counts as the one with its timestamp")     \
     X(transfer_trusts_stamps, "a state transfer keeps objects of a fork that have equal stamps")   \
     X(deposed_primary_ends_fence, "a fenced replica follows the primary that its clone deposed")   \
+    X(exemption_ends_with_term, "a former primary is fenced while it proposes to stay alone")      \
+    X(backup_repeats_proposal, "a former primary repeats a proposal from before its fence")        \
     X(outdated_home_stays_alone, "a replica whose home is outdated proposes a view of itself "     \
                                  "alone")
 

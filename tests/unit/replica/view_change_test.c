@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "core/replica/primary_backup/state.h"
 #include "manager.h"
 
 #define BOTH      (1u << SELF | 1u << 2)
@@ -362,6 +363,71 @@ static void proposal_from_before_a_fence_does_not_end_it(void **state)
     assert_int_equal(m->guard.face.fenced, FENCE_CLONE);
 }
 
+/* The primary proposes a view of itself alone, gets no answer, and ends its term. */
+static void resign_with_a_proposal(struct manager *m)
+{
+    m->holds = true;
+    manager_give(m, 2, &(struct message){.kind = MESSAGE_RESIGN});
+    manager_pass(m, FAILOVER / 2);
+    assert_int_equal(m->proposed.number, m->view.number + 1);
+    assert_int_equal(m->proposed.count, 1);
+    resign(primary_of(m->manager));
+    manager_pass(m, HEARTBEAT);
+    assert_int_equal(primary_role(m->manager), ROLE_BACKUP);
+}
+
+/* FC15 */
+static void exemption_lasts_as_long_as_the_proposal(void **state)
+{
+    struct manager *m = *state;
+    manager_incarnation(m, FENCE_CLONE);
+    manager_pass(m, FAILOVER);
+    resign_with_a_proposal(m);
+    assert_int_equal(m->guard.face.fenced, FENCE_NONE);
+    manager_view(m, m->proposed.number, SELF, 1u << SELF);
+    assert_int_equal(primary_role(m->manager), ROLE_PRIMARY);
+}
+
+/* FC15 */
+static void exemption_ends_when_another_view_wins(void **state)
+{
+    struct manager *m = *state;
+    manager_incarnation(m, FENCE_CLONE);
+    manager_pass(m, FAILOVER);
+    resign_with_a_proposal(m);
+    manager_view(m, m->proposed.number, 2, BOTH);
+    manager_pass(m, HEARTBEAT);
+    assert_int_equal(m->guard.face.fenced, FENCE_CLONE);
+}
+
+/* FC6 */
+static void exemption_ends_in_a_displaced_registry(void **state)
+{
+    struct manager *m = *state;
+    manager_incarnation(m, FENCE_CLONE);
+    manager_pass(m, FAILOVER);
+    resign_with_a_proposal(m);
+    m->guard.face.standing.displaced = true;
+    manager_incarnation(m, FENCE_NONE);
+    manager_view(m, m->proposed.number, SELF, 1u << SELF);
+    manager_pass(m, FAILOVER);
+    assert_int_not_equal(primary_role(m->manager), ROLE_PRIMARY);
+    assert_int_equal(m->guard.face.fenced, FENCE_CLONE);
+}
+
+/* FC10 */
+static void fenced_backup_drops_the_proposal_of_its_term(void **state)
+{
+    struct manager *m = *state;
+    resign_with_a_proposal(m);
+    manager_incarnation(m, FENCE_CLONE);
+    m->holds = false;
+    m->env->ops->timer_start(m->env, &m->change_timer, 1);
+    manager_pass(m, 4 * FAILOVER);
+    assert_int_equal(m->view.count, 2);
+    assert_int_equal(m->guard.face.fenced, FENCE_CLONE);
+}
+
 static bool answers_a_read(struct manager *m, uint64_t serial)
 {
     const struct asked read = {.serial = serial, .op = {.code = FS_GETATTR, .ino = FS_ROOT_INO}};
@@ -579,6 +645,10 @@ int view_change_run(void)
         TEST(candidate_leads_no_view_of_another_process),
         TEST(failure_waits_for_a_record_of_its_term),
         TEST(proposal_from_before_a_fence_does_not_end_it),
+        TEST(exemption_lasts_as_long_as_the_proposal),
+        TEST(exemption_ends_when_another_view_wins),
+        TEST(exemption_ends_in_a_displaced_registry),
+        TEST(fenced_backup_drops_the_proposal_of_its_term),
         TEST(hand_over_waits_for_inherited_leases),
         TEST(overtaken_hand_over_ends_no_leases),
         TEST(restarted_primary_resigns_with_its_earlier_leases),

@@ -7,6 +7,13 @@
 #include "core/replica/lineage.h"
 #include "core/replica/primary_backup/private.h"
 
+/* FC4, FC15 */
+static bool may_be_exempt(const struct primary *p)
+{
+    return is_primary(p) || (p->proposal.active && p->proposal.made_as == ROLE_PRIMARY &&
+                             !MUTANT(exemption_ends_with_term));
+}
+
 void fence_stands(struct primary *p, enum fence_cause cause)
 {
     p->fence.standing = p->group.guard->standing;
@@ -14,7 +21,7 @@ void fence_stands(struct primary *p, enum fence_cause cause)
         p->fence.cause = p->fence.kept ? p->fence.cause : cause;
         p->fence.since = now_ns(p);
         p->agreement->fenced(p);
-    } else if (p->durability.fenced && is_primary(p) && p->fence.standing.displaced) {
+    } else if (p->durability.fenced && may_be_exempt(p) && p->fence.standing.displaced) {
         p->agreement->fenced(p); /* FC6 */
     }
     /* Elections do not rest on the registry's view. */
@@ -39,7 +46,7 @@ static bool is_on_disk(const struct primary *p, struct log_pos pos)
 
 bool fence_binds(const struct primary *p)
 {
-    return p->durability.fenced && (!is_primary(p) || p->fence.view_unread_since);
+    return p->durability.fenced && (!may_be_exempt(p) || p->fence.view_unread_since);
 }
 
 void fence_keep(struct primary *p)

@@ -29,7 +29,7 @@
  *        forgotten records, or the fenced replica is the candidate, they may be needed. Then they
  *        wait until those leases have ended.
  *   FC10 A proposal from before a fence does not end it, because the registry may have accepted it
- *        before the clone ran. A primary with such a proposal acts as if restarted.
+ *        before the clone ran. It is dropped in every role, and a primary acts as if restarted.
  *   FC11 A view is the replica's own only if the registry has it with the token that the replica
  *        drew for its proposal. Its clone may have proposed an equal one. Nor does it lead a
  *        view that another process of its node has proposed, because that one may lead it too.
@@ -40,6 +40,9 @@
  *   FC14 A member may be asked for records before it learns that it is fenced. So FC9 also holds
  *        for one that cannot vouch for its log: its node has not compared its incarnation yet, or
  *        the view has changed since a primary's message showed that it has the last record.
+ *   FC15 A primary stays exempt after its term while the registry may still accept its proposal,
+ *        which may name no other member (FC8). If the registry does, the fence ends in every role:
+ *        no view has come between the two, so the clone has acknowledged nothing.
  */
 #ifndef PACTFS_REPLICA_PRIMARY_FENCE_H
 #define PACTFS_REPLICA_PRIMARY_FENCE_H

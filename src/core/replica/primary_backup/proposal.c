@@ -155,6 +155,8 @@ static void change_done(struct registry_change *change)
 static void send_proposal(struct primary *p)
 {
     const struct registry_condition conditions[] = {{p->view_key, p->revision}, fence_condition(p)};
+    INVARIANT(p->proposal.proposed_at >= p->fence.since || MUTANT(proposal_outlives_fence) ||
+              MUTANT(backup_repeats_proposal)); /* FC10 */
     p->proposal.fence_revision = conditions[1].revision;
     arena_reset(&p->group.arena);
     struct registry_write write = {
@@ -194,6 +196,7 @@ void view_propose(struct primary *p, const struct view *view)
     p->proposal.active = true;
     p->proposal.unsure = false;
     p->proposal.view = *view;
+    p->proposal.made_as = p->role.kind;
     p->proposal.by = (struct view_proposer){p->self, p->env->ops->random(p->env) | 1};
     p->proposal.proposed_at = now_ns(p);
     if (is_primary(p))

@@ -39,7 +39,7 @@ static enum appointment judge_appointment(struct primary *p, const struct view *
                                           uint64_t revision)
 {
     const bool own = is_own_proposal(p, view), starting = p->role.kind == ROLE_STARTING;
-    if (own && (is_primary(p) || is_candidate(p)))
+    if (own) /* FC10, FC15 */
         durability_recovered(p);
     if (view->primary != p->self)
         return NOT_APPOINTED;
@@ -157,11 +157,10 @@ static void fenced(struct primary *p)
     if (!is_primary(p)) {
         durability_forget(p);
         as_follower(p)->heard = now_ns(p); /* its clone may have renewed the lease just now */
+        p->proposal.active &= !is_candidate(p) && MUTANT(backup_repeats_proposal); /* FC10 */
     }
-    if (is_candidate(p)) {
-        p->proposal.active = false;
-        if (!MUTANT(flush_outlives_fence))
-            candidate_forget_answers(p); /* M9 */
+    if (is_candidate(p) && !MUTANT(flush_outlives_fence)) {
+        candidate_forget_answers(p); /* M9 */
     } else if (is_primary(p) && fence_deposes(p)) {
         p->proposal.active = false;
         become_follower(p, true);

@@ -18,6 +18,7 @@ struct proposal {
     bool reading;
     bool unsure; /* an attempt may have happened */
     struct view view;
+    enum replica_role made_as;     /* FC15 */
     struct view_proposer by;       /* FC11: with a random token */
     struct view_proposer standing; /* of the view that the registry has shown last */
     uint64_t fence_revision;       /* on which it depended last */
