@@ -225,6 +225,23 @@ static void a_machine_that_has_rebooted_does_not_wait_for_itself(void **state)
     expect_text(f.dir, "one", "abc");
 }
 
+/* GP5. The old session's last message and the new one's OPEN can fall between the same ticks. */
+static void others_do_not_wait_for_a_machine_that_has_rebooted_at_once(void **state)
+{
+    const uint64_t file = make(FS_MKNOD, FS_ROOT_INO, "file");
+    const struct asked locker = beside(1, locking(file, LOCK_EXCLUSIVE));
+    (void)state;
+    assert_int_equal(call(locking(file, LOCK_EXCLUSIVE)), OK);
+    assert_int_equal(sync_file(0), OK);
+    const uint64_t session = manager_got(&w.m, AGENT, MESSAGE_REPLY)->session;
+    set_outage(true);
+    manager_give(&w.m, AGENT, &(struct message){.kind = MESSAGE_RENEW, .session = session});
+    manager_give(&w.m, AGENT + 2,
+                 &(struct message){.kind = MESSAGE_OPEN, .serial = 2000, .session = session});
+    pass(4 * FAILOVER);
+    assert_int_equal(within(FAILOVER, &locker), OK);
+}
+
 static bool evict(void *ctx, const struct silent_client *client)
 {
     assert_true(client->has_changes && client->has_locks);
@@ -365,6 +382,7 @@ int main(int argc, char **argv)
         TEST(the_period_begins_with_the_silence_and_not_with_the_conflict, in_grace),
         TEST(a_later_primary_does_not_wait_again, in_grace),
         TEST(a_machine_that_has_rebooted_does_not_wait_for_itself, in_grace),
+        TEST(others_do_not_wait_for_a_machine_that_has_rebooted_at_once, in_grace),
         TEST(only_a_silent_client_is_evicted, in_grace),
         TEST(nothing_is_made_behind_a_refused_change, after_grace),
         TEST(only_the_affected_program_is_fenced, after_grace),
