@@ -36,7 +36,8 @@
  *          near            1: each agent is on the machine of a replica, whatever `read` is
  *          limits-ms       limits of directories and users are set or taken away after so long or
  *                          twice that; 0: none. See cluster_limits.c
- *          registry-loss   of a million requests to the registry, or answers, so many are lost
+ *          registry-loss   of a million requests to the registry, or answers, so many are lost,
+ *                          until the faults end
  *          registry-ms     the timeout of those requests (1000)
  *          registry-inside 1: it runs on the first three nodes: who is cut off from two of them
  *                          does not reach it
@@ -770,6 +771,8 @@ static void stepped(struct system *system)
         places_end(cluster);
     if (system->run->healed)
         resize_end(cluster);
+    if (system->run->healed) /* no bound on the recovery holds while calls are lost */
+        sim_registry_lossy(cluster->registry, 0);
     if (system->run->healed && cluster->away.least_ns)
         away_end(cluster);
     if (system->run->healed)
