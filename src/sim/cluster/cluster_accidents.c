@@ -290,7 +290,7 @@ static void start_clone(struct cluster_accidents *a)
     run_say(run_of(a), "fault", "a clone of node %u starts", a->node->number - CLUSTER_FIRST);
     a->struck = a->node->lost = true;
     *home_of(a) = &a->clone.home;
-    observer_excuse(a->cluster->observer, a->node->number);
+    observer_clone_starts(a->cluster->observer, a->node->number);
     node_start(&a->clone);
 }
 
@@ -330,7 +330,7 @@ static void end_clone(struct cluster_accidents *a)
     node_die(clone, true, "its clone ends");
     *home_of(a) = &node->home;
     if (a->struck)
-        observer_excuse(a->cluster->observer, node->number);
+        observer_clone_ends(a->cluster->observer, node->number);
     if (!resumes) {
         hold(node, "is given up for its clone");
         clone->base.disk = swap_disk(node, clone->base.disk);

@@ -113,6 +113,11 @@ void note_view(struct observer *o, const struct view *was)
 
 /* --- all together, when the abstract state has changed --- */
 
+static bool leads(const struct observer *o, const struct observed *r)
+{
+    return o->has_views && r->probe.role == ROLE_PRIMARY && r->probe.view == o->view.number;
+}
+
 static void note_divergence(struct observer *o, const struct observed *primary)
 {
     const bool in_outage = o->cluster->outages || o->cluster->nodes[primary->index].registry_cut;
@@ -143,6 +148,36 @@ static bool is_ahead_of_candidate(const struct observer *o, const struct observe
     return false;
 }
 
+static void note_fenced(struct observer *o, const struct observed *r)
+{
+    const struct observed *primary = replica_of(o, o->view.primary);
+    const bool is_member = r->env && view_has(&o->view, r->number);
+    const bool is_candidate = r->probe.role == ROLE_CANDIDATE;
+    count_if(o, is_candidate, SITUATION_FENCED_CANDIDATE);
+    count_if(o, has_unique_record(o, r), SITUATION_FENCED_LONGEST);
+    if (!is_member || !primary || r == primary)
+        return;
+    count_if(o, is_ahead(o, r, primary), SITUATION_FENCED_AHEAD);
+    count_if(o, is_ahead_of_candidate(o, r), SITUATION_FENCED_SUPPLIER);
+    count_if(o, is_candidate && primary->env && !leads(o, primary) && is_ahead(o, primary, r),
+             SITUATION_PRIMARY_AHEAD);
+}
+
+/* The logs that clones leave behind, beside the log of a primary in its term. */
+static void note_clones(struct observer *o, const struct observed *primary)
+{
+    EACH_REPLICA (o, r) {
+        if (!r->env || !view_has(&o->view, r->number))
+            continue;
+        const enum log_relation original = relation_of_log(o, r->original);
+        count_if(o, original == LOG_FOREIGN, SITUATION_ORIGINAL_AHEAD);
+        count_if(o, original == LOG_FORKED_LATER, SITUATION_ORIGINAL_DIVERGED);
+        count_if(o, r->probe.fenced && is_ahead(o, r, primary), SITUATION_FENCED_ABANDONED);
+        count_if(o, r->probe.fenced && relation_of(o, r) == LOG_FORKED_LATER,
+                 SITUATION_FENCED_DIVERGED);
+    }
+}
+
 void note_all(struct observer *o)
 {
     const struct observed *primary = replica_of(o, o->view.primary);
@@ -152,21 +187,22 @@ void note_all(struct observer *o)
         candidates += r->probe.role == ROLE_CANDIDATE;
         members += is_member;
         fenced += is_member && r->probe.fenced;
-        count_if(o, r->probe.fenced && r->probe.role == ROLE_CANDIDATE, SITUATION_FENCED_CANDIDATE);
-        count_if(o, r->probe.fenced && has_unique_record(o, r), SITUATION_FENCED_LONGEST);
-        count_if(o, is_member && r->probe.fenced && primary && is_ahead(o, r, primary),
-                 SITUATION_FENCED_AHEAD);
-        count_if(o, is_member && r->probe.fenced && r != primary && is_ahead_of_candidate(o, r),
-                 SITUATION_FENCED_SUPPLIER);
+        if (r->probe.fenced)
+            note_fenced(o, r);
         count_if(o,
                  r->env && r->probe.has_flushes && r->last != RECORD_UNKNOWN &&
                      !holds(o, r->last, o->acknowledged),
                  SITUATION_CANDIDATE_BEHIND);
-        if (o->has_views && r->probe.role == ROLE_PRIMARY && r->probe.view == o->view.number)
+        if (leads(o, r)) {
             note_divergence(o, r);
+            note_clones(o, r);
+        }
     }
+    const bool is_fenced_alone = members == 1 && fenced == 1;
     count_if(o, candidates > 1, SITUATION_TWO_CANDIDATES);
-    count_if(o, members == 1 && fenced == 1, SITUATION_FENCED_ALONE);
+    count_if(o, is_fenced_alone, SITUATION_FENCED_ALONE);
+    count_if(o, is_fenced_alone && o->view.count > 1 && primary && leads(o, primary),
+             SITUATION_FENCED_PRIMARY_ALONE);
     count_if(o, o->cluster->homes.quarantined > 0, SITUATION_QUARANTINE);
 }
 

@@ -170,6 +170,22 @@ void observer_excuse(struct observer *o, uint32_t node)
     r->last = r->durable = RECORD_UNKNOWN;
 }
 
+void observer_clone_starts(struct observer *o, uint32_t node)
+{
+    if (!o)
+        return;
+    struct observed *r = &o->replicas[node - o->cluster->place.first];
+    r->original = (struct observed_end){r->last, r->probe.last};
+    observer_excuse(o, node);
+}
+
+void observer_clone_ends(struct observer *o, uint32_t node)
+{
+    observer_excuse(o, node);
+    if (o)
+        o->replicas[node - o->cluster->place.first].original.record = RECORD_UNKNOWN;
+}
+
 static void note_pending(void *ctx, struct bytes value)
 {
     struct observed *r = ctx;

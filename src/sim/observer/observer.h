@@ -38,6 +38,9 @@ void observer_client_read(struct observer *observer, const struct cluster_agent 
 /* An accident has replaced the node's disk or process. It may lack acknowledged records until it
  * has caught up. */
 void observer_excuse(struct observer *observer, uint32_t node);
+/* The same when a clone starts in the place of the node's paused process, and when it ends. */
+void observer_clone_starts(struct observer *observer, uint32_t node);
+void observer_clone_ends(struct observer *observer, uint32_t node);
 /* The same for a disk. Views that are proposed already could not take that into account. */
 void observer_disk_replaced(struct observer *observer, uint32_t node);
 /* The registry has gone back in time, so its view may name any replica. */

@@ -16,16 +16,23 @@
 #include "sim/observer/observer.h"
 #include "sim/observer/records.h"
 
+/* The end of a log. */
+struct observed_end {
+    uint32_t record; /* RECORD_UNKNOWN: there is none */
+    struct stamp stamp;
+};
+
 /* A node's replica: that of its clone, while one runs. */
 struct observed {
     uint32_t index, number;
-    const struct env *env;      /* of its process; NULL: it is down */
-    struct primary_probe probe; /* while it is down, as at its end, but with no role */
-    uint32_t last, durable;     /* records; RECORD_UNKNOWN unless the store is whole */
-    uint64_t since_ns;          /* when its process or its term began */
-    uint64_t state;             /* abstract */
-    bool excused;               /* see observer_excuse */
-    uint64_t proposed_before;   /* a view that was under way when its disk was last replaced */
+    const struct env *env;        /* of its process; NULL: it is down */
+    struct primary_probe probe;   /* while it is down, as at its end, but with no role */
+    uint32_t last, durable;       /* records; RECORD_UNKNOWN unless the store is whole */
+    uint64_t since_ns;            /* when its process or its term began */
+    uint64_t state;               /* abstract */
+    bool excused;                 /* see observer_excuse */
+    uint64_t proposed_before;     /* a view that was under way when its disk was last replaced */
+    struct observed_end original; /* the log of the process that is paused while its clone runs */
 };
 
 struct observed_lease {
@@ -96,6 +103,19 @@ void note_view(struct observer *o, const struct view *was);
 void note_all(struct observer *o);
 
 /* state.c */
+enum log_relation {
+    LOG_TORN,
+    LOG_BEHIND, /* it lacks acknowledged records */
+    LOG_CURRENT,
+    LOG_UNIQUE,         /* it has a last record that no other replica has */
+    LOG_FOREIGN,        /* it continues the log of the view's primary */
+    LOG_FORKED_EARLIER, /* than the log of the view's primary, by the timestamps */
+    LOG_FORKED_LATER,
+};
+
+/* Never LOG_UNIQUE. */
+enum log_relation relation_of_log(const struct observer *o, struct observed_end end);
+enum log_relation relation_of(const struct observer *o, const struct observed *r);
 bool note_states(struct observer *o); /* false: the volume's is as before */
 
 #endif

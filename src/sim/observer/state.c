@@ -5,31 +5,27 @@
  */
 #include "sim/observer/private.h"
 
-enum log_relation {
-    LOG_TORN,
-    LOG_BEHIND, /* it lacks acknowledged records */
-    LOG_CURRENT,
-    LOG_UNIQUE,         /* it has a last record that no other replica has */
-    LOG_FOREIGN,        /* others have its last record, but the view's primary has not */
-    LOG_FORKED_EARLIER, /* than the log of the view's primary, by the timestamps */
-    LOG_FORKED_LATER,
-};
-
-static enum log_relation relation_of(const struct observer *o, const struct observed *r)
+enum log_relation relation_of_log(const struct observer *o, struct observed_end end)
 {
     const struct observed *primary = replica_of(o, o->view.primary);
-    if (r->last == RECORD_UNKNOWN)
+    if (end.record == RECORD_UNKNOWN)
         return LOG_TORN;
     const bool is_foreign =
-        primary && primary->last != RECORD_UNKNOWN && !holds(o, primary->last, r->last);
-    if (is_foreign && !holds(o, r->last, primary->last))
-        return stamp_compare(r->probe.last, primary->probe.last) > 0 ? LOG_FORKED_LATER
-                                                                     : LOG_FORKED_EARLIER;
-    if (!holds(o, r->last, o->acknowledged))
+        primary && primary->last != RECORD_UNKNOWN && !holds(o, primary->last, end.record);
+    if (is_foreign && !holds(o, end.record, primary->last))
+        return stamp_compare(end.stamp, primary->probe.last) > 0 ? LOG_FORKED_LATER
+                                                                 : LOG_FORKED_EARLIER;
+    if (!holds(o, end.record, o->acknowledged))
         return LOG_BEHIND;
-    if (r->last != o->acknowledged && has_unique_record(o, r))
-        return LOG_UNIQUE;
     return is_foreign ? LOG_FOREIGN : LOG_CURRENT;
+}
+
+enum log_relation relation_of(const struct observer *o, const struct observed *r)
+{
+    const enum log_relation relation =
+        relation_of_log(o, (struct observed_end){r->last, r->probe.last});
+    const bool has_all = relation == LOG_CURRENT || relation == LOG_FOREIGN;
+    return has_all && r->last != o->acknowledged && has_unique_record(o, r) ? LOG_UNIQUE : relation;
 }
 
 static uint64_t with_flags(uint64_t state, const bool *flags, size_t count)
@@ -51,8 +47,9 @@ static uint64_t replica_state(const struct observer *o, const struct observed *r
                           p->proposal != PROPOSAL_NONE,
                           p->yields || p->stopping,
                           p->role == ROLE_PRIMARY && earlier_holder(o, r)};
-    return with_flags((uint64_t)p->role << 3 | relation_of(o, r), flags,
-                      sizeof flags / sizeof *flags);
+    /* A paused original shows nothing, but its log decides what happens when it resumes. */
+    const uint64_t logs = (uint64_t)relation_of_log(o, r->original) << 3 | relation_of(o, r);
+    return with_flags((uint64_t)p->role << 6 | logs, flags, sizeof flags / sizeof *flags);
 }
 
 /* What a replica's own decisions also depend on. */

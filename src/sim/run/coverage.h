@@ -36,6 +36,14 @@
     X(FENCED_LONGEST, "fenced-longest", "a fenced replica has a record that no other has")         \
     X(FENCED_ALONE, "fenced-alone", "a fenced replica is the only running member")                 \
     X(FENCED_AHEAD, "fenced-ahead", "a fenced member has a record that the view's primary lacks")  \
+    X(FENCED_DIVERGED, "fenced-diverged", "a fenced member has diverged, with a later timestamp")  \
+    X(FENCED_ABANDONED, "fenced-abandoned", "a term lasts without a fenced member's record")       \
+    X(FENCED_PRIMARY_ALONE, "fenced-primary-alone", "a fenced primary has no running backup")      \
+    X(ORIGINAL_AHEAD, "original-ahead", "a term lasts without a paused original's record")         \
+    X(ORIGINAL_DIVERGED, "original-diverged",                                                      \
+      "a paused original has diverged, with a later timestamp")                                    \
+    X(PRIMARY_AHEAD, "primary-ahead",                                                              \
+      "the view's primary has a record that a fenced candidate lacks")                             \
     X(CANDIDATE_BEHIND, "candidate-behind", "a candidate with answers lacks acknowledged records") \
     X(FENCE_AFTER_FLUSH, "fence-after-flush", "a candidate with answers is fenced in its view")    \
     X(FENCED_SUPPLIER, "fenced-supplier", "a fenced backup has a record that a candidate lacks")   \

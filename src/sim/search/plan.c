@@ -173,6 +173,8 @@ static void draw_load(struct scenario *s, struct chance *chance)
     s->keys = s->workload == WORKLOAD_TREE ? between(chance, 4, 8) : between(chance, 1, 3);
     s->read_percent = caches ? between(chance, 70, 97) : between(chance, 10, 80);
     s->think_ns = logarithmic(chance, 15 * MS, 120 * MS) * s->clients;
+    if (one_in(chance, 4)) /* some faults need a whole term without a record */
+        s->think_ns *= 8;
     if (s->durable_percent && chance_coin(chance))
         s->durable_percent = 100;
     if (!one_in(chance, 8) && s->inspect & INSPECT_INVARIANTS)
