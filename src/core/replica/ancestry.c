@@ -53,17 +53,26 @@ void ancestry_of_store(struct store *store, struct ancestry *out)
     ancestry_up_to(store, store_last_stamp(store), out);
 }
 
+bool ancestry_refresh(struct ancestry_cache *cache, struct store *store)
+{
+    if (store_is_at(store, cache->read_at))
+        return false;
+    ancestry_of_store(store, &cache->ancestry);
+    cache->read_at = store_version(store);
+    return true;
+}
+
 /* --- writing --- */
 
 struct timeline_writer {
-    struct stamp last; /* of its last record */
+    uint64_t timeline;            /* the last one that it has begun */
+    struct store_version written; /* after its last record */
     struct arena arena;
 };
 
 struct timeline_writer *timeline_writer_new(void)
 {
     struct timeline_writer *writer = zalloc(sizeof *writer);
-    writer->last = STAMP_MAX;
     arena_init(&writer->arena);
     return writer;
 }
@@ -83,17 +92,25 @@ struct stamp timeline_next_stamp(struct hlc *clock, uint64_t wall_ns)
     return clock->last;
 }
 
+/* AN1. The repair of an object changes the store's version, and keeps the log. */
+static bool ends_with_own_record(const struct timeline_writer *writer, struct timeline_position end)
+{
+    return writer->timeline && end.offset == writer->written.last.time &&
+           timeline_of(end) == writer->timeline;
+}
+
 void timeline_prepare(struct timeline_writer *writer, struct env *env, struct store *store,
                       struct write_set *writes)
 {
-    const struct stamp last = store_last_stamp(store);
-    if (stamp_compare(last, writer->last) == 0) /* AN1 */
+    if (store_is_at(store, writer->written)) /* AN1 */
         return;
     struct ancestry ancestry;
     ancestry_of_store(store, &ancestry);
-    if (MUTANT(restart_continues_timeline) && ancestry.count)
+    const struct timeline_position end = {&ancestry, store_last_stamp(store).time};
+    if (ends_with_own_record(writer, end) || (MUTANT(restart_continues_timeline) && ancestry.count))
         return;
-    ancestry_fork(&ancestry, last.time, env->ops->random(env));
+    ancestry_fork(&ancestry, end.offset, env->ops->random(env));
+    writer->timeline = ancestry.timelines[0].id;
     arena_reset(&writer->arena);
     struct write *items = ARENA_ARRAY(&writer->arena, struct write, writes->count + 1);
     if (writes->count)
@@ -105,8 +122,9 @@ void timeline_prepare(struct timeline_writer *writer, struct env *env, struct st
     *writes = (struct write_set){items, writes->count + 1};
 }
 
-void timeline_committed(struct timeline_writer *writer, struct stamp stamp)
+void timeline_committed(struct timeline_writer *writer, const struct store *store,
+                        struct stamp stamp)
 {
     INVARIANT(stamp_may_have_timeline(stamp));
-    writer->last = stamp;
+    writer->written = (struct store_version){stamp, store_version(store).generation};
 }

@@ -19,13 +19,22 @@
 #define PACTFS_REPLICA_ANCESTRY_H
 
 #include "core/base/timeline.h"
-#include "core/store/store.h"
+#include "core/store/replicate.h"
 
 /* Of any whole replica or follower, for the offsets up to that of its last stamp. It is empty if
  * the last record is on no timeline, or if it cannot be read. */
 void ancestry_of_store(struct store *store, struct ancestry *out);
 /* The same for a hoard that has records of its own after `last`, the volume's last record. */
 void ancestry_up_to(struct store *store, struct stamp last, struct ancestry *out);
+
+/* ancestry_of_store for frequent use. It starts as zeros, and serves one open store. */
+struct ancestry_cache {
+    struct ancestry ancestry;
+    struct store_version read_at;
+};
+/* Reads it again if the store has changed, and returns whether it did. */
+bool ancestry_refresh(struct ancestry_cache *cache, struct store *store);
+
 /* False: a record with this stamp is on no timeline, whatever ancestry was known before it. */
 bool stamp_may_have_timeline(struct stamp stamp);
 struct object_key ancestry_object(void);
@@ -42,7 +51,8 @@ struct stamp timeline_next_stamp(struct hlc *clock, uint64_t wall_ns);
 /* Adds to the writes of the next record what AN2 requires. They are valid until the next call. */
 void timeline_prepare(struct timeline_writer *writer, struct env *env, struct store *store,
                       struct write_set *writes);
-void timeline_committed(struct timeline_writer *writer, struct stamp stamp);
+void timeline_committed(struct timeline_writer *writer, const struct store *store,
+                        struct stamp stamp);
 
 /* From now on the replica's commits follow AN1 to AN3. replica_new does that itself. */
 struct replica;

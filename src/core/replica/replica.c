@@ -218,7 +218,7 @@ struct stamp replica_next_record(struct replica *replica, struct write_set *writ
 enum err replica_record_ended(struct replica *replica, struct stamp stamp, enum err err)
 {
     if (err == OK && replica->timeline)
-        timeline_committed(replica->timeline, stamp);
+        timeline_committed(replica->timeline, replica->store, stamp);
     return err;
 }
 

@@ -216,10 +216,22 @@ enum err store_adopt_end_kept(struct store *store, struct stamp at, uint64_t kep
     if (err)
         return err;
     store->last_stamp = at;
+    store->adoptions++;
     store_regain(store, append.kept_from);
     INVARIANT(stamp_compare(store->kept_from, at) <= 0);
     recent_forget(store);
     checkpoint_kick(store);
     cleaner_kick(store);
     return OK;
+}
+
+struct store_version store_version(const struct store *store)
+{
+    return (struct store_version){store->last_stamp, store->adoptions + 1};
+}
+
+bool store_is_at(const struct store *store, struct store_version version)
+{
+    const struct store_version now = store_version(store);
+    return now.generation == version.generation && stamp_compare(now.last, version.last) == 0;
 }

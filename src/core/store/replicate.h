@@ -205,6 +205,15 @@ static inline uint64_t kept_from_both(uint64_t a, uint64_t b)
     return !a || !b ? 0 : a > b ? a : b;
 }
 
+/* Names the contents of an open store, for whoever remembers something about them. The last stamp
+ * alone does not: a state transfer can end on an equal one that a clone has issued. */
+struct store_version {
+    struct stamp last;
+    uint64_t generation; /* grows with each store_adopt_end; 0: no store is at this version */
+};
+struct store_version store_version(const struct store *store);
+bool store_is_at(const struct store *store, struct store_version version);
+
 /* A few bytes of this node's own, with the log: not seen by walks, digests, exports. */
 enum err store_set_note(struct store *store, struct bytes note);
 struct bytes store_note(const struct store *store); /* empty in the beginning */

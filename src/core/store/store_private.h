@@ -256,6 +256,7 @@ struct store {
     bool sweep_wanted, sweep_again; /* again: also for what this one has passed */
     uint64_t last_ino;
     struct stamp last_stamp;
+    uint64_t adoptions;     /* that have ended since it was opened: see store_version */
     struct stamp kept_from; /* no version that was there from then on is missing: A7 */
     struct stamp expired;   /* the part of that which is due to the policy, since the start */
     const struct store_keeper *keeper; /* NULL: all bytes that come are kept */

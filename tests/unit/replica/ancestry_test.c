@@ -12,7 +12,8 @@
 #include "core/replica/ancestry.h"
 #include "fixture.h"
 
-#define NODE 7u /* the fixture's */
+#define NODE           7u /* the fixture's */
+#define CLONE_TIMELINE 99u
 
 struct state {
     struct ancestry ancestry;
@@ -144,6 +145,52 @@ static void a_failed_commit_begins_no_timeline(void **unused)
     fixture_free(&f);
 }
 
+/* Leaves the store as a state transfer does whose snapshot has a clone's record in place of the
+ * last one, with an equal stamp. */
+static struct state adopt_record_of_clone(struct fixture *f, struct state common)
+{
+    const struct stamp last = store_last_stamp(f->store);
+    uint8_t encoded[ANCESTRY_BYTES];
+    uint64_t lsn;
+    ancestry_fork(&common.ancestry, common.offset, CLONE_TIMELINE);
+    struct write write = {WRITE_PUT, ancestry_object(),
+                          .value = ancestry_encode(&common.ancestry, encoded)};
+    assert_int_equal(store_adopt_end(f->store, (struct stamp){common.offset, NODE}), OK);
+    assert_int_equal(store_commit(f->store, &(struct write_set){&write, 1}, last, true, &lsn), OK);
+    fixture_sync(f);
+    return state_of(f);
+}
+
+static void a_transfer_to_an_equal_stamp_ends_the_timeline(void **unused)
+{
+    struct fixture f;
+    struct ancestry_cache cache = {0};
+    (void)unused;
+    fixture_new(&f, NULL);
+    const struct state common = change(&f, "a"), own = change(&f, "b");
+    assert_true(ancestry_refresh(&cache, f.store));
+    assert_false(ancestry_refresh(&cache, f.store));
+    const struct state adopted = adopt_record_of_clone(&f, common);
+    assert_int_equal(adopted.offset, own.offset);
+    assert_true(ancestry_refresh(&cache, f.store));
+    assert_int_equal(cache.ancestry.timelines[0].id, CLONE_TIMELINE);
+    const struct state next = change(&f, "c");
+    assert_int_equal(next.ancestry.timelines[0].parent, CLONE_TIMELINE);
+    assert_int_equal(relate(own, next), TIMELINE_FORKED);
+    fixture_free(&f);
+}
+
+static void the_repair_of_an_object_keeps_the_timeline(void **unused)
+{
+    struct fixture f;
+    (void)unused;
+    fixture_new(&f, NULL);
+    change(&f, "a");
+    assert_int_equal(store_adopt_end(f.store, store_last_stamp(f.store)), OK);
+    assert_int_equal(change(&f, "b").ancestry.count, 1);
+    fixture_free(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -151,6 +198,8 @@ int main(void)
         cmocka_unit_test(a_restored_image_forks),
         cmocka_unit_test(records_of_an_older_release_are_on_no_timeline),
         cmocka_unit_test(a_failed_commit_begins_no_timeline),
+        cmocka_unit_test(a_transfer_to_an_equal_stamp_ends_the_timeline),
+        cmocka_unit_test(the_repair_of_an_object_keeps_the_timeline),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

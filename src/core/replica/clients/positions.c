@@ -5,7 +5,6 @@
 #include "core/replica/clients/positions.h"
 
 #include "core/contract/traits.h"
-#include "core/replica/ancestry.h"
 #include "core/replica/clients/private.h"
 
 static uint64_t least(uint64_t a, uint64_t b)
@@ -18,19 +17,18 @@ static uint64_t most(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* Of a reign's records, only the first changes it (AN2 of replica/ancestry.h). */
+/* Of a term's records, only the first changes it (AN2 of replica/ancestry.h). */
 static const struct ancestry *current_ancestry(struct clients *c)
 {
     struct positions *p = &c->positions;
-    const struct stamp last = store_last_stamp(c->store);
-    const uint64_t reign = leads(c) ? c->group->term : 0;
-    if (stamp_equal(last, p->last) || (reign && reign == p->fixed_in))
-        return &p->ancestry;
-    ancestry_of_store(c->store, &p->ancestry);
-    p->last = last;
-    p->fixed_in = reign == p->read_in ? reign : 0;
-    p->read_in = reign;
-    return &p->ancestry;
+    const struct stamp read_at = p->known.read_at.last;
+    const uint64_t term = leads(c) ? c->group->term : 0;
+    if ((!term || term != p->fixed_in) && ancestry_refresh(&p->known, c->store)) {
+        const bool has_written = term == p->read_in && stamp_less(read_at, p->known.read_at.last);
+        p->fixed_in = has_written ? term : 0;
+        p->read_in = term;
+    }
+    return &p->known.ancestry;
 }
 
 static uint64_t timeline_at(struct clients *c, uint64_t offset)

@@ -17,17 +17,15 @@
 #ifndef PACTFS_REPLICA_CLIENTS_POSITIONS_H
 #define PACTFS_REPLICA_CLIENTS_POSITIONS_H
 
-#include "core/base/timeline.h"
+#include "core/replica/ancestry.h"
 #include "core/wire/message.h"
 
 struct call;
 struct clients;
 
-/* The store's ancestry, as of the record `last`. */
 struct positions {
-    struct ancestry ancestry;
-    struct stamp last;
-    uint64_t read_in, fixed_in; /* reigns: in which it was read; which has its own timeline */
+    struct ancestry_cache known;
+    uint64_t read_in, fixed_in; /* terms: in which it was read; which has its own timeline */
     uint64_t reported_in;       /* PS5: likewise */
     uint8_t encoded[ANCESTRY_BYTES];
 };

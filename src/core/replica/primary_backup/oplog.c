@@ -17,15 +17,13 @@ struct oplog {
     const struct window *window;
     struct group *group;
     uint32_t history; /* OL4: counts the state transfers; never 0 */
-    struct ancestry ancestry;
-    struct stamp ancestry_at; /* the last record when `ancestry` was read; STAMP_MAX: never */
+    struct ancestry_cache known;
 };
 
 struct oplog *oplog_new(struct store *store, const struct window *window, struct group *group)
 {
     struct oplog *log = zalloc(sizeof *log);
-    *log = (struct oplog){
-        .store = store, .window = window, .group = group, .history = 1, .ancestry_at = STAMP_MAX};
+    *log = (struct oplog){.store = store, .window = window, .group = group, .history = 1};
     return log;
 }
 
@@ -37,7 +35,6 @@ void oplog_free(struct oplog *log)
 void oplog_replaced(struct oplog *log)
 {
     log->history++;
-    log->ancestry_at = STAMP_MAX;
     oplog_limit_commit(log);
 }
 
@@ -76,13 +73,10 @@ static bool is_matched(const struct oplog *log, struct log_pos pos)
 /* The timeline that wrote this log at that time. 0: it is not known, or the log ends before. */
 static uint64_t timeline_at(struct oplog *log, struct stamp stamp)
 {
-    const struct stamp last = store_last_stamp(log->store);
-    if (stamp.time > last.time)
+    if (stamp.time > store_last_stamp(log->store).time)
         return 0;
-    if (!stamp_equal(log->ancestry_at, last))
-        ancestry_of_store(log->store, &log->ancestry);
-    log->ancestry_at = last;
-    return timeline_of(stamp_on(&log->ancestry, stamp));
+    (void)ancestry_refresh(&log->known, log->store);
+    return timeline_of(stamp_on(&log->known.ancestry, stamp));
 }
 
 uint64_t oplog_timeline(struct oplog *log, struct log_pos pos)
@@ -119,8 +113,8 @@ static enum timeline_relation by_time(struct log_pos a, struct log_pos b)
 /* Had this log left that timeline by then? After timeline_at, which reads the ancestry. */
 static bool has_left(const struct oplog *log, uint64_t timeline, struct stamp stamp)
 {
-    for (uint32_t i = 0; i < log->ancestry.count; i++) {
-        const struct timeline *child = &log->ancestry.timelines[i];
+    for (uint32_t i = 0; i < log->known.ancestry.count; i++) {
+        const struct timeline *child = &log->known.ancestry.timelines[i];
         if (child->parent == timeline && child->fork < stamp.time)
             return true;
     }
