@@ -26,6 +26,8 @@ static bool same_failure(const struct failure *a, const struct failure *b)
 {
     if (strcmp(a->promise, b->promise) != 0)
         return false;
+    if (strcmp(a->promise, "invariants") == 0) /* the observer's, whose text begins with "OV3:" */
+        return strncmp(a->text, b->text, strcspn(a->text, ":") + 1) == 0;
     return strcmp(a->promise, "invariant") != 0 || strcmp(a->text, b->text) == 0;
 }
 
