@@ -262,6 +262,18 @@ struct inode *disk_create(struct sim_disk *disk, const char *path, enum inode_ki
     return inode;
 }
 
+void disk_put(struct sim_disk *disk, const char *path, struct bytes contents)
+{
+    struct inode *file = zalloc(sizeof *file);
+    struct name *name = name_at(disk, path, strlen(path), true);
+    INVARIANT(!name->cache);
+    *file = (struct inode){.kind = INODE_FILE, .last = &file->changes};
+    content_write(&file->cache, 0, contents.data, contents.len);
+    content_copy(&file->durable, &file->cache);
+    set_cache(disk, name, file);
+    set_durable(disk, name, file);
+}
+
 void disk_remove(struct sim_disk *disk, const char *path)
 {
     struct name *name = name_at(disk, path, strlen(path), false);

@@ -119,6 +119,8 @@ struct inode *disk_find(const struct sim_disk *disk, const char *path);
 /* OK when the directory of `path` is there; NOENT or NOTDIR. */
 enum err disk_parent(const struct sim_disk *disk, const char *path);
 struct inode *disk_create(struct sim_disk *disk, const char *path, enum inode_kind kind);
+/* Creates a file that is durable at once, in a directory that is. */
+void disk_put(struct sim_disk *disk, const char *path, struct bytes contents);
 void disk_remove(struct sim_disk *disk, const char *path);
 void disk_rename(struct sim_disk *disk, const char *from, const char *to);
 void disk_sync_dir(struct sim_disk *disk, const char *path);

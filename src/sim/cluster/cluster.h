@@ -138,6 +138,7 @@ struct cluster {
     uint32_t assigned[GROUP_MAX];
     uint32_t programs;                 /* so far */
     uint32_t outages;                  /* of the registry, that have not ended */
+    uint64_t view_before_restore;      /* an earlier view does not say who has all changes */
     bool ever_erred, ever_rotted;      /* a disk error was asked for; a bit was flipped */
     bool was_forced;                   /* a standby was promoted by force */
     bool founded, found_again, fences; /* fences: who is away may lose what it has answered */

@@ -45,6 +45,7 @@ struct cluster_accidents {
     /* restore and clone */
     struct sim_disk *images[GROUP_MAX];
     struct sim_disk *newer; /* the only disk with all changes, while an image runs instead */
+    bool newer_has_store;
     struct cluster_node clone;
     /* a registry that goes back */
     struct cluster_node *stale; /* it was killed when the keys were saved */
@@ -196,6 +197,15 @@ static struct sim_disk **image_of(struct cluster_accidents *a)
     return &a->images[a->node - a->cluster->nodes];
 }
 
+/* The restored node's member and the stale one are a majority. */
+static void outvote_registry(struct cluster_accidents *a)
+{
+    struct view view;
+    if (cluster_view(a->cluster, &view))
+        a->cluster->view_before_restore = view.number;
+    restore_registry(a);
+}
+
 static void start_from_image(struct cluster_accidents *a)
 {
     struct cluster_node *node = a->node;
@@ -203,6 +213,8 @@ static void start_from_image(struct cluster_accidents *a)
     cut_power(a->cluster);
     run_say(run_of(a), "fault", "node %u is restored from an image", node->number - CLUSTER_FIRST);
     a->newer = swap_disk(node, *image_of(a));
+    a->newer_has_store = node->base.formatted;
+    node->base.formatted = true;
     *image_of(a) = NULL;
     a->struck = true;
     if (is_spare) {
@@ -211,7 +223,7 @@ static void start_from_image(struct cluster_accidents *a)
         node->lost = true;
     }
     if (is_spare && a->stale && node->number - CLUSTER_FIRST < HOMES_MEMBERS && a->cluster->inside)
-        restore_registry(a); /* its own member, and the stale one, are a majority */
+        outvote_registry(a);
     release(node);
     if (is_spare && a->stale)
         release(a->stale);
@@ -232,13 +244,13 @@ static bool begin_restore(struct cluster_accidents *a)
     struct sim_disk **image = image_of(a);
     struct cluster_node *stale = any_node(a);
     for (uint32_t i = 0; i < a->cluster->node_count; i++)
-        if (!a->images[i]) {
+        if (!a->images[i] && a->cluster->nodes[i].base.formatted) {
             a->images[i] = sim_disk_clone(a->cluster->nodes[i].base.disk);
             sim_disk_crash(a->images[i], run_random(run_of(a)));
         }
     /* Nothing tells a younger image from a crash: core/cell/incarnation.h */
-    if (home_registered(&a->cluster->homes, a->node->number).number <=
-        home_on_disk(*image).next.number)
+    if (!*image || home_registered(&a->cluster->homes, a->node->number).number <=
+                       home_on_disk(*image).next.number)
         return false;
     const bool unseen = scenario_option_number(run_of(a)->scenario, "unseen-view", 0);
     if (unseen && (stale == a->node || a->node != cluster_primary(a->cluster)))
@@ -262,6 +274,7 @@ static void end_restore(struct cluster_accidents *a)
         return;
     hold(a->node, "is stopped, and gets its newer disk back");
     sim_disk_free(swap_disk(a->node, a->newer));
+    a->node->base.formatted = a->newer_has_store;
     a->newer = NULL;
 }
 

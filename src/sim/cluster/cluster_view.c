@@ -118,7 +118,7 @@ bool cluster_has_other(struct cluster *cluster, const struct cluster_node *node)
 {
     char key[REGISTRY_KEY_MAX + 1];
     struct view view;
-    if (!cluster_view(cluster, &view))
+    if (!cluster_view(cluster, &view) || view.number < cluster->view_before_restore)
         return false;
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         look_at_lost(&cluster->nodes[i], &view);

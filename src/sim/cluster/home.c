@@ -10,6 +10,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/grow.h"
+#include "sim/disk.h"
 
 #define MS        UINT64_C(1000000)
 #define TICK_NS   (1000 * MS)
@@ -375,18 +376,12 @@ void home_bury(struct sim_home *home)
 
 void home_lose_store(struct sim_home *home)
 {
-    struct sim_homes *homes = home->homes;
-    struct sim_disk *disk = homes->ops->disk(home);
-    const struct incarnation_home before = home_on_disk(disk);
-    char key[REGISTRY_KEY_MAX + 1];
+    struct sim_disk *disk = home->homes->ops->disk(home);
+    uint8_t bytes[INCARNATION_HOME_BYTES];
+    const size_t len = sim_disk_peek(disk, "/" INCARNATION_FILE, 0, bytes, sizeof bytes);
     sim_disk_lose(disk);
-    if (incarnation_outdates(home_registered(homes, home->number), &before))
-        return;
-    homes->may_be_outdated = true; /* by a change that is still on its way */
-    sim_registry_set(homes->registry, record_key_number(key, "incarnation", home->number),
-                     (struct bytes){NULL, 0});
-    for (uint32_t i = 0; i < homes->count; i++)
-        homes->of[i]->saved[home->number - homes->first] = (struct incarnation_id){0, 0};
+    if (len)
+        disk_put(disk, INCARNATION_FILE, (struct bytes){bytes, len});
 }
 
 /* --- all of them --- */
