@@ -34,6 +34,7 @@ foreach name : ['two-phase-bank', 'two-phase-lists', 'timestamp-bank', 'timestam
     'byzantine-write-back', 'byzantine-write-lists', 'bound-rogue', 'bound-rogue-failovers', 'primary-barrier', 'gossip-barrier', 'gossip-removal']
   primary += files('../../scenarios/' + name + '.scn')
 endforeach
+primary += files('pinned/restored-replica-stays-silent.scn')
 by_hand = is_variable('manager_instrumented') ? ['--manager', manager_instrumented, '--manager', agent_locks_instrumented, '--manager', agent_leases_instrumented, '--manager', commit_instrumented,
   '--manager', quota_instrumented, '--manager', versions_instrumented, '--manager', voting_model_instrumented, '--manager', oral_instrumented,
   '--manager', departure_instrumented, '--manager', inode_version_instrumented, '--manager', grace_instrumented,

@@ -337,6 +337,8 @@ BY_HAND = (
     'proposal_outlives_fence',
     'exemption_ends_with_term',
     'backup_repeats_proposal',
+    'fence_hides_leases',
+    'doubt_not_shared',
     'replaced_primary_reads_on',
     'sync_not_waited_for',
     'nothing_forgotten',

@@ -36,6 +36,8 @@
     X(transfer_trusts_stamps, "a state transfer keeps objects of a fork that have equal stamps")   \
     X(deposed_primary_ends_fence, "a fenced replica follows the primary that its clone deposed")   \
     X(exemption_ends_with_term, "a former primary is fenced while it proposes to stay alone")      \
+    X(fence_hides_leases, "a fenced backup knows only of leases from its own heartbeats")          \
+    X(doubt_not_shared, "a member trusts the registry although another one doubts it")             \
     X(backup_repeats_proposal, "a former primary repeats a proposal from before its fence")        \
     X(outdated_home_stays_alone, "a replica whose home is outdated proposes a view of itself "     \
                                  "alone")

@@ -95,7 +95,8 @@ LAYOUT(record, SAME(session), SAME(slot), SAME(serial), SAME(payload), AS(record
        AS(record.timeline, position.timeline));
 LAYOUT(flush, AS(flush.last, last), AS(flush.forgot, forgot), AS(flush.gapless, whole),
        AS(flush.pre_vote, end), AS(flush.newest_view, serial), AS(flush.incarnation, life),
-       AS(flush.leases_ns, lease.left_ns), AS(flush.fenced, fenced), AS(flush.position, position));
+       AS(flush.leases_ns, lease.left_ns), AS(flush.fenced, fenced), AS(flush.doubts, parted),
+       AS(flush.position, position));
 LAYOUT(resign, AS(resign.leases_ns, lease.left_ns), AS(resign.sent_ns, serial),
        AS(resign.successor, count), AS(resign.stops_with, stops_with),
        AS(resign.timeline, position.timeline));

@@ -365,6 +365,7 @@ struct message_flush {
     struct stamp last; /* the sender's newest record */
     bool forgot;       /* it may lack what it had acknowledged */
     bool fenced;       /* also what it had on its disk */
+    bool doubts;       /* the registry may have gone back in time */
     bool gapless;      /* FLUSHED: it has sent all that the candidate lacks */
     bool pre_vote;
     uint64_t newest_view; /* voting: that of `last`; in a refusal, the one that it has promised */

@@ -229,6 +229,19 @@ static void late_news_of_a_restored_member_still_counts(void **state)
     assert_false(takes_over(m));
 }
 
+/* M8. Only node 3 has seen the restored home. Its longer log may be of a later view. */
+static void doubt_of_another_member_counts(void **state)
+{
+    struct manager *m = *state;
+    struct stamp longer = store_last_stamp(m->store);
+    longer.time++;
+    restart_among_unmet_members(m);
+    manager_give(m, 3,
+                 &(struct message){.kind = MESSAGE_FLUSH,
+                                   .flush = {.last = longer, .forgot = true, .doubts = true}});
+    assert_false(takes_over(m));
+}
+
 /* M8 */
 static void member_without_a_store_is_not_awaited(void **state)
 {
@@ -253,6 +266,21 @@ static void silent_member_is_awaited_after_a_doubt(void **state)
     m->guard.face.standing.doubts_views = false;
     manager_incarnation(m, FENCE_NONE);
     assert_false(takes_over(m));
+}
+
+/* FC5. A restored member that it has not met may have made an old registry current. */
+static void restarted_replica_waits_for_a_majority_of_the_registry(void **state)
+{
+    struct manager *m = *state;
+    m->guard.face.standing.lacks_majority = true;
+    restart_among_unmet_members(m);
+    assert_false(takes_over(m));
+    m->guard.face.standing.lacks_majority = false;
+    manager_incarnation(m, FENCE_NONE);
+    const uint64_t number = m->view.number;
+    manager_pass(m, FENCE_MEETING_NS / 2); /* the member that it has met may correct the view */
+    assert_int_equal(m->view.number, number);
+    assert_true(takes_over(m));
 }
 
 static void silent_registry_members_delay_a_restart_only_for_a_while(void **state)
@@ -358,6 +386,8 @@ int fence_run(void)
         TEST(fenced_candidate_keeps_yielding_to_a_longer_log),
         TEST(restarted_replica_waits_for_the_registry_members),
         TEST(late_news_of_a_restored_member_still_counts),
+        TEST(doubt_of_another_member_counts),
+        TEST(restarted_replica_waits_for_a_majority_of_the_registry),
         TEST(member_without_a_store_is_not_awaited),
         TEST(silent_member_is_awaited_after_a_doubt),
         TEST(silent_registry_members_delay_a_restart_only_for_a_while),

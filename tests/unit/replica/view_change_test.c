@@ -544,6 +544,34 @@ static void successor_waits_for_the_leases_of_its_clone(void **state)
     assert_true(manager_reply(m, &change, &reply) && reply.err == OK);
 }
 
+/* FC16. Its clone has answered the heartbeats, and the primary's resignation ends the wait. */
+static void fenced_successor_waits_for_the_leases_of_its_primary(void **state)
+{
+    struct manager *m = *state;
+    const struct asked change = make_directory();
+    struct message reply;
+    m->alive[2] = false;
+    m->alive[3] = m->takes[3] = true;
+    m->has[3] = store_last_stamp(m->store);
+    manager_view(m, m->view.number + 1, 2, BOTH | 1u << 3);
+    manager_pass(m, 4 * HEARTBEAT);
+    manager_incarnation(m, FENCE_CLONE);
+    manager_pass(m, HEARTBEAT);
+    manager_give(m, 2,
+                 &(struct message){.kind = MESSAGE_RESIGN,
+                                   .version = WIRE_CURRENT,
+                                   .resign = {.leases_ns = 4 * HEARTBEAT}});
+    manager_pass(m, HEARTBEAT / 2);
+    answer_flush(m, manager_got(m, 3, MESSAGE_FLUSH)->flush.incarnation);
+    manager_pass(m, HEARTBEAT);
+    assert_int_equal(primary_role(m->manager), ROLE_PRIMARY);
+    manager_ask(m, &change);
+    manager_pass(m, HEARTBEAT);
+    assert_false(manager_reply(m, &change, &reply));
+    manager_pass(m, 4 * HEARTBEAT);
+    assert_true(manager_reply(m, &change, &reply) && reply.err == OK);
+}
+
 /* --- the next view --- */
 
 /* L5 of primary.c: it cannot take the records of the view's primary. */
@@ -655,6 +683,7 @@ int view_change_run(void)
         TEST(successor_believes_that_the_leases_have_ended),
         TEST(successor_does_not_believe_that_of_release_0_6),
         TEST(successor_waits_for_the_leases_of_its_clone),
+        TEST(fenced_successor_waits_for_the_leases_of_its_primary),
         TEST(fenced_candidate_yields_to_a_former_primary_with_more),
         TEST(doubting_candidate_yields_although_it_is_current),
         TEST(outdated_home_keeps_its_last_member),

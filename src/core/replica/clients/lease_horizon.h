@@ -30,7 +30,7 @@ struct lease_horizon {
 struct lease_news {
     enum lease_news_kind {
         /* Another replica may grant leases now: this one has started, has entered a view as a
-         * follower, or has answered a heartbeat. */
+         * follower, has answered a heartbeat, or was fenced until now. */
         LEASES_POSSIBLE,
         /* The same, and this replica is to lead although it was no member (primary.c, L9). */
         LEASES_OF_OTHER_HISTORY,

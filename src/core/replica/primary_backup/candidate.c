@@ -61,6 +61,7 @@ static struct message flush_new(const struct primary *p, enum message_kind kind)
     struct message m = message_new(&p->group, kind);
     m.flush.forgot = p->durability.forgot;
     m.flush.fenced = p->durability.fenced;
+    m.flush.doubts = p->durability.doubts;
     flush_tell_position(p, &m.flush);
     return m;
 }
@@ -212,6 +213,7 @@ void candidate_flushed(struct primary *p, uint32_t from, const struct message *m
     const struct peer *peer = peer_find(p, from);
     if (!is_candidate(p) || m->number != p->group.view.number || !peer)
         return;
+    durability_share_doubt(p, &m->flush);
     enum flush_answer *answer = flush_answer_of(p, peer);
     if (!has_flushed(p, peer))
         *answer = m->err == ERR_NOENT || m->err == ERR_FORKED ? FLUSH_UNFIT : FLUSH_AWAITED;
@@ -273,6 +275,7 @@ void candidate_flush(struct primary *p, uint32_t from, const struct message *m)
     struct record *next;
     if (m->number != p->group.view.number || !view_has(&p->group.view, from))
         return;
+    durability_share_doubt(p, &m->flush);
     if (!p->group.whole || fence_excludes(p, &m->flush) || fence_withholds(p, &m->flush)) {
         struct message refusal = message_new(&p->group, MESSAGE_FLUSHED); /* durability.c, M8 */
         refusal.err = p->group.whole ? ERR_FORKED : ERR_NOENT;

@@ -31,7 +31,8 @@
  *   M8  A replica that is not current when its node doubts the registry has forgotten, too. It
  *       waits for every member: an absent one may know a later view. A member without a whole
  *       store, or with a forked log (FC7), can never take part. So its answer suffices once the
- *       node has verified the registry.
+ *       node has verified the registry. A flush passes the doubt on: a member without it would take
+ *       its own log for complete, and leave out one that has a longer log but has forgotten.
  *   M9  A member's answer to a flush counts only for the incarnation of the candidate that asked.
  *       Before a fence, the view may have gone on with a clone in the candidate's place.
  *
@@ -43,6 +44,7 @@
  * "Viewstamped Replication Revisited" (2012), section 4.3: who lost its memory has no vote until it
  * has recovered.
  */
+#include "core/replica/lineage.h"
 #include "core/replica/primary_backup/private.h"
 
 #define AT_ONCE (256u << 10) /* bytes: so much is on its way to the disks without delay */
@@ -128,12 +130,17 @@ bool durability_trusts_flush(const struct primary *p, const struct message *m)
 
 void durability_doubt(struct primary *p)
 {
-    INVARIANT(!is_primary(p));
-    if (p->durability.doubts)
+    if (p->durability.doubts || p->lineage->current || is_primary(p))
         return;
     p->durability.doubts = true;
     durability_forget(p);
     p->proposal.active = false; /* if it was accepted, L6 applies as after a restart */
+}
+
+void durability_share_doubt(struct primary *p, const struct message_flush *flush)
+{
+    if (flush->doubts && !MUTANT(doubt_not_shared))
+        durability_doubt(p);
 }
 
 void durability_recovered(struct primary *p)

@@ -15,6 +15,7 @@
 struct primary;
 struct peer;
 struct message;
+struct message_flush;
 struct view;
 
 struct durability {
@@ -42,8 +43,10 @@ struct log_pos durability_held_here(const struct primary *p);
 bool durability_trusts_flush(const struct primary *p, const struct message *m);
 /* Takes a new incarnation, which may lack what this node has acknowledged. */
 void durability_forget(struct primary *p);
-/* M8 */
+/* M8. A primary and a current replica ignore it. */
 void durability_doubt(struct primary *p);
+/* M8, for each FLUSH and FLUSHED of a member. */
+void durability_share_doubt(struct primary *p, const struct message_flush *flush);
 /* Logs, once in a view, that the replica waits for M7 or M8. */
 void durability_tell_waiting(struct primary *p);
 /* It is known to hold all that was acknowledged. */
