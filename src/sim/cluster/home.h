@@ -86,7 +86,7 @@ struct rm_guard *home_start(struct sim_home *home, struct env *env, struct store
 void home_closes(struct sim_home *home, const struct replica_manager *manager, struct store *store);
 /* The process has died or ended, if there was one. */
 void home_bury(struct sim_home *home);
-/* The replica's directory is lost. The home keeps its incarnation, whose numbers never start again. */
+/* The replica's directory is lost. The home keeps its incarnation, as a real one does. */
 void home_lose_store(struct sim_home *home);
 
 struct incarnation_id home_registered(const struct sim_homes *homes, uint32_t number);

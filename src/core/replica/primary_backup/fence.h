@@ -53,8 +53,8 @@
 #include "core/replica/guarded.h"
 #include "core/replica/primary_backup/oplog.h"
 
-/* FC5, from the registry's answer or the meeting with a majority, whichever is later. A node repeats
- * an unanswered hello twice in this time. */
+/* FC5, from the registry's answer or the meeting with a majority, whichever is later. A node
+ * repeats an unanswered hello twice in this time. */
 #define FENCE_MEETING_NS UINT64_C(10000000000)
 
 struct message_flush;
