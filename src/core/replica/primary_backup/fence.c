@@ -16,8 +16,6 @@ static bool may_be_exempt(const struct primary *p)
 
 void fence_stands(struct primary *p, enum fence_cause cause)
 {
-    if (p->fence.standing.lacks_majority && !p->group.guard->standing.lacks_majority)
-        p->fence.met_majority = now_ns(p);
     p->fence.standing = p->group.guard->standing;
     if (cause != FENCE_NONE) {
         p->fence.cause = p->fence.kept ? p->fence.cause : cause;
@@ -104,20 +102,12 @@ bool fence_lets_propose(const struct primary *p, const struct view *view)
            (!fence_would_return(p) || has_successor(p, view) || MUTANT(outdated_home_stays_alone));
 }
 
-/* FC5 */
-static bool has_waited_for_meetings(const struct primary *p)
-{
-    return !p->fence.standing.lacks_majority &&
-           now_ns(p) - p->proposal.answered >= FENCE_MEETING_NS &&
-           (!p->fence.met_majority || now_ns(p) - p->fence.met_majority >= FENCE_MEETING_NS);
-}
-
 bool fence_defers(const struct primary *p, const struct view *next)
 {
     INVARIANT(as_candidate(p)->registry_answered);
     return p->fence.standing.unverified && !p->lineage->current &&
-           next->count < p->group.view.count && !has_waited_for_meetings(p) &&
-           !MUTANT(members_not_awaited);
+           next->count < p->group.view.count &&
+           now_ns(p) - p->proposal.answered < FENCE_MEETING_NS && !MUTANT(members_not_awaited);
 }
 
 bool fence_excludes(const struct primary *p, const struct message_flush *flush)
