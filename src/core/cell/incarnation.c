@@ -156,7 +156,8 @@ static void judge_registry(struct incarnation *i)
 {
     const struct incarnation_cell cell = i->options.look(i->options.ctx);
     const bool has_others = cell.members > cell.has_member;
-    const bool lacks = has_others && (cell.met < cell.connected || 2 * cell.met <= cell.members);
+    const bool lacks_majority = has_others && 2 * cell.met <= cell.members;
+    const bool lacks = lacks_majority || (has_others && cell.met < cell.connected);
     INVARIANT(cell.has_member <= cell.met && cell.met <= cell.connected &&
               cell.connected <= cell.members);
     if (lacks || (has_others && cell.met > i->met))
@@ -165,6 +166,7 @@ static void judge_registry(struct incarnation *i)
     i->suspects &= cell.met < cell.members;
     i->standing.doubts_views = i->suspects;
     i->standing.displaced = cell.displaced;
+    i->standing.lacks_majority = lacks_majority;
     i->standing.unverified =
         lacks || (!has_passed(i, i->unsettled_ns, SETTLE_NS) && !MUTANT(correction_not_awaited));
 }
@@ -180,10 +182,11 @@ static bool tell_users(struct incarnation *i)
         i->standing.compared = true;
         i->standing.revision = i->revision;
     }
-    bool news = was.compared != i->standing.compared || was.revision != i->standing.revision ||
-                was.outdated != i->standing.outdated ||
-                was.doubts_views != i->standing.doubts_views ||
-                was.unverified != i->standing.unverified || was.displaced != i->standing.displaced;
+    bool news =
+        was.compared != i->standing.compared || was.revision != i->standing.revision ||
+        was.outdated != i->standing.outdated || was.doubts_views != i->standing.doubts_views ||
+        was.unverified != i->standing.unverified ||
+        was.lacks_majority != i->standing.lacks_majority || was.displaced != i->standing.displaced;
     for (struct incarnation_user *user = i->users; user; user = user->next) {
         if ((news || user->owed) && user->tell(user, &i->standing, user->owed))
             user->owed = FENCE_NONE;

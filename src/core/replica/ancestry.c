@@ -126,5 +126,5 @@ void timeline_committed(struct timeline_writer *writer, const struct store *stor
                         struct stamp stamp)
 {
     INVARIANT(stamp_may_have_timeline(stamp));
-    writer->written = (struct store_version){stamp, store_version(store).generation};
+    writer->written = (struct store_version){stamp, store_version(store).adoption};
 }

@@ -21,7 +21,9 @@ struct rm_standing {
     bool outdated; /* it has taken no incarnation since, so a restart fences the replica again */
     bool doubts_views; /* the registry may have gone back */
     bool unverified;   /* it is too early to tell that */
-    bool displaced;    /* the node has given up the registry that it has used, for a newer one */
+    /* It is unverified because the node has met no majority of the registry's members. */
+    bool lacks_majority;
+    bool displaced; /* the node has given up the registry that it has used, for a newer one */
 };
 
 struct rm_guard {

@@ -233,5 +233,5 @@ struct store_version store_version(const struct store *store)
 bool store_is_at(const struct store *store, struct store_version version)
 {
     const struct store_version now = store_version(store);
-    return now.generation == version.generation && stamp_compare(now.last, version.last) == 0;
+    return now.adoption == version.adoption && stamp_compare(now.last, version.last) == 0;
 }

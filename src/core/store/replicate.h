@@ -209,7 +209,7 @@ static inline uint64_t kept_from_both(uint64_t a, uint64_t b)
  * alone does not: a state transfer can end on an equal one that a clone has issued. */
 struct store_version {
     struct stamp last;
-    uint64_t generation; /* grows with each store_adopt_end; 0: no store is at this version */
+    uint64_t adoption; /* grows with each store_adopt_end; 0: no store is at this version */
 };
 struct store_version store_version(const struct store *store);
 bool store_is_at(const struct store *store, struct store_version version);

@@ -268,6 +268,21 @@ static void silent_member_is_awaited_after_a_doubt(void **state)
     assert_false(takes_over(m));
 }
 
+/* FC5. A restored member that it has not met may have made an old registry current. */
+static void restarted_replica_waits_for_a_majority_of_the_registry(void **state)
+{
+    struct manager *m = *state;
+    m->guard.face.standing.lacks_majority = true;
+    restart_among_unmet_members(m);
+    assert_false(takes_over(m));
+    m->guard.face.standing.lacks_majority = false;
+    manager_incarnation(m, FENCE_NONE);
+    const uint64_t number = m->view.number;
+    manager_pass(m, FENCE_MEETING_NS / 2); /* the member that it has met may correct the view */
+    assert_int_equal(m->view.number, number);
+    assert_true(takes_over(m));
+}
+
 static void silent_registry_members_delay_a_restart_only_for_a_while(void **state)
 {
     struct manager *m = *state;
@@ -372,6 +387,7 @@ int fence_run(void)
         TEST(restarted_replica_waits_for_the_registry_members),
         TEST(late_news_of_a_restored_member_still_counts),
         TEST(doubt_of_another_member_counts),
+        TEST(restarted_replica_waits_for_a_majority_of_the_registry),
         TEST(member_without_a_store_is_not_awaited),
         TEST(silent_member_is_awaited_after_a_doubt),
         TEST(silent_registry_members_delay_a_restart_only_for_a_while),

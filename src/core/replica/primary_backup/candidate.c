@@ -197,7 +197,8 @@ void candidate_tick(struct primary *p)
         ask_members(p);
     struct view next = next_view(p);
     if (!owes_lease_of_clone(p) && has_waited(p, &next, waited) && !p->export.held &&
-        !shutdown_defers(p, &next) && !fence_defers(p, &next) && durability_suffices(p, &next))
+        !shutdown_defers(p, &next) && !durability_withholds(p, &next) && !fence_defers(p, &next) &&
+        durability_suffices(p, &next))
         view_propose(p, &next);
 }
 

@@ -205,21 +205,31 @@ static bool awaits_member(const struct primary *p, const struct view *next)
     return false;
 }
 
+/* M7 */
+static bool are_all_fenced(const struct primary *p, const struct view *next)
+{
+    for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
+        if (view_has(next, peer->node) && *flush_answer_of(p, peer) != FLUSH_FENCED)
+            return false;
+    return p->durability.fenced && !MUTANT(fenced_serves_alone);
+}
+
+bool durability_withholds(struct primary *p, const struct view *next)
+{
+    if (!are_all_fenced(p, next) && !(p->durability.doubts && awaits_member(p, next)))
+        return false;
+    MARK(view_withheld);
+    durability_tell_waiting(p);
+    p->deferred_in = 0; /* generation.c, GN3 */
+    return true;
+}
+
 bool durability_suffices(struct primary *p, struct view *next)
 {
-    bool remembers = !p->durability.forgot, all_fenced = p->durability.fenced;
+    bool remembers = !p->durability.forgot;
     INVARIANT(!remembers || !p->durability.fenced); /* M7 */
-    for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++) {
+    for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
         remembers |= view_has(next, peer->node) && *flush_answer_of(p, peer) == FLUSH_COMPLETE;
-        all_fenced &= !view_has(next, peer->node) || *flush_answer_of(p, peer) == FLUSH_FENCED;
-    }
-    if ((all_fenced && !MUTANT(fenced_serves_alone)) ||
-        (p->durability.doubts && awaits_member(p, next))) { /* M7, M8 */
-        MARK(view_withheld);
-        durability_tell_waiting(p);
-        p->deferred_in = 0; /* generation.c, GN3 */
-        return false;
-    }
     if (remembers || (p->durability.doubts && !by_memory(p)) || MUTANT(proposed_without_memory))
         return true;
     if (next->count < p->group.view.count && now_ns(p) - as_follower(p)->heard < p->timing.lapse)

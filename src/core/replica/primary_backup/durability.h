@@ -55,7 +55,9 @@ void durability_recovered(struct primary *p);
 void durability_told(struct primary *p, uint64_t incarnation, struct log_pos end);
 /* This node and `from` are candidates: shall the other be the primary? (M5) */
 bool durability_goes_first(const struct primary *p, uint32_t from, const struct message *flush);
-/* May a candidate propose this view? Notes in it if it is a lapse (M4). */
+/* M7, M8. True: a candidate needs a further member for this view, and has logged that. */
+bool durability_withholds(struct primary *p, const struct view *next);
+/* M4, for a view that is not withheld: may a candidate propose it? Notes in it if it is a lapse. */
 bool durability_suffices(struct primary *p, struct view *next);
 
 /* Records were committed here: they go to the disk now, or with others, a moment later. */

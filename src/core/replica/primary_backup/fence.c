@@ -16,6 +16,8 @@ static bool may_be_exempt(const struct primary *p)
 
 void fence_stands(struct primary *p, enum fence_cause cause)
 {
+    if (p->fence.standing.lacks_majority && !p->group.guard->standing.lacks_majority)
+        p->fence.met_majority = now_ns(p);
     p->fence.standing = p->group.guard->standing;
     if (cause != FENCE_NONE) {
         p->fence.cause = p->fence.kept ? p->fence.cause : cause;
@@ -65,8 +67,8 @@ void fence_ends(struct primary *p)
 {
     INVARIANT(p->durability.fenced);
     p->fence.caught_up = oplog_last(p->log);
-    if (!is_primary(p) && !p->votes && !MUTANT(fence_hides_leases)) /* FC16 */
-        clients_learn_leases(p->clients, (struct lease_news){.kind = LEASES_POSSIBLE});
+    if (!is_primary(p) && !MUTANT(fence_hides_leases)) /* FC16 */
+        follower_assume_leases(p);
     if (!p->fence.kept) /* else fence_keep says so, once the disk has those records */
         (void)p->group.guard->keep_fenced(p->group.guard, FENCE_NONE);
 }
@@ -102,12 +104,28 @@ bool fence_lets_propose(const struct primary *p, const struct view *view)
            (!fence_would_return(p) || has_successor(p, view) || MUTANT(outdated_home_stays_alone));
 }
 
-bool fence_defers(const struct primary *p, const struct view *next)
+static void tell_lack_of_majority(struct primary *p)
 {
+    if (p->fence.awaited_in != p->group.view.number)
+        tell(&p->group, "this node has not reached a majority of the nodes that run the registry, "
+                        "so its view may be an old one: waiting for them, or for all replicas");
+    p->fence.awaited_in = p->group.view.number;
+}
+
+bool fence_defers(struct primary *p, const struct view *next)
+{
+    const struct fence *fence = &p->fence;
     INVARIANT(as_candidate(p)->registry_answered);
-    return p->fence.standing.unverified && !p->lineage->current &&
-           next->count < p->group.view.count &&
-           now_ns(p) - p->proposal.answered < FENCE_MEETING_NS && !MUTANT(members_not_awaited);
+    if (!fence->standing.unverified || p->lineage->current || next->count >= p->group.view.count ||
+        MUTANT(members_not_awaited))
+        return false;
+    if (now_ns(p) - p->proposal.answered < FENCE_MEETING_NS)
+        return true;
+    if (fence->standing.lacks_majority) {
+        tell_lack_of_majority(p);
+        return true;
+    }
+    return fence->met_majority && now_ns(p) - fence->met_majority < FENCE_MEETING_NS;
 }
 
 bool fence_excludes(const struct primary *p, const struct message_flush *flush)

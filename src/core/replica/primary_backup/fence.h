@@ -15,8 +15,8 @@
  *        it caught up, or a rescue gives up the others. A primary is exempt once the registry has
  *        shown that its view still stands: then the clone has acknowledged nothing.
  *   FC5  A candidate that is not current leaves no member out while its node has not verified the
- *        registry, whose view may be an old one. That wait is bounded, because a member of the
- *        registry can work although its node is paused.
+ *        registry, whose view may be an old one. Once the node has met a majority of the registry's
+ *        members that wait is bounded, because a further one may be connected but paused.
  *   FC6  A fenced primary stops if its node's registry is displaced. Its proposal there proves
  *        nothing: a node that was restored from the time when it was alone has its own registry.
  *   FC7  A fenced replica whose log has forked from an unfenced member's takes no part in the next
@@ -53,7 +53,8 @@
 #include "core/replica/guarded.h"
 #include "core/replica/primary_backup/oplog.h"
 
-/* FC5, from the registry's answer. A node repeats an unanswered hello twice in this time. */
+/* FC5, from the registry's answer or the meeting with a majority, whichever is later. A node
+ * repeats an unanswered hello twice in this time. */
 #define FENCE_MEETING_NS UINT64_C(10000000000)
 
 struct message_flush;
@@ -65,6 +66,8 @@ struct fence {
     enum fence_cause cause;     /* of the last time */
     uint64_t since;             /* the last time */
     uint64_t view_unread_since; /* FC12: when it was fenced; 0: it has read the view since */
+    uint64_t met_majority;      /* FC5: when its node last did; 0: it has never lacked one */
+    uint64_t awaited_in;        /* FC5: the last view in which it logged that it lacks one */
     bool kept;                  /* a restart would find the replica fenced */
     uint64_t appointed_in;      /* the last view from one of the sources in FC3 */
     uint64_t proposed;          /* the last view that came from its own proposal: FC11 */
@@ -98,8 +101,8 @@ bool fence_delays_answer(struct primary *p, const struct message_flush *flush);
 bool fence_vouches_for_log(const struct primary *p);
 /* FC1, FC8 */
 bool fence_lets_propose(const struct primary *p, const struct view *view);
-/* FC5. True: the candidate must not propose `next` yet. */
-bool fence_defers(const struct primary *p, const struct view *next);
+/* FC5. True: the candidate must not propose `next` yet. Logs a wait that has no bound. */
+bool fence_defers(struct primary *p, const struct view *next);
 /* FC7, for the sender of a FLUSH or FLUSHED. True: this replica takes no part in the next view. */
 bool fence_excludes(const struct primary *p, const struct message_flush *flush);
 /* FC1 */

@@ -120,12 +120,17 @@ void become_primary(struct primary *p)
     commit_advance(p);
 }
 
+void follower_assume_leases(struct primary *p)
+{
+    if (!p->votes) /* where replicas vote, their votes carry the horizon: quorum/inherit.c */
+        clients_learn_leases(p->clients, (struct lease_news){.kind = LEASES_POSSIBLE});
+}
+
 static void follow_anew(struct primary *p, enum replica_role role)
 {
     role_enter(p, role);
     restart_timeouts(p);
-    if (!p->votes) /* where replicas vote, their votes carry the horizon: quorum/inherit.c */
-        clients_learn_leases(p->clients, (struct lease_news){.kind = LEASES_POSSIBLE});
+    follower_assume_leases(p);
 }
 
 void become_follower(struct primary *p, bool member)

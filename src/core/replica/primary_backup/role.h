@@ -81,6 +81,8 @@ void role_move_peer(struct primary *p, uint32_t to, uint32_t from);
 /* These take the role that group.view gives, and begin to act in it. */
 void become_primary(struct primary *p);
 void become_follower(struct primary *p, bool member);
+/* Notes that a primary may just have granted the longest client lease. */
+void follower_assume_leases(struct primary *p);
 /* A primary becomes a backup in its own view, so that another member can succeed it. */
 void step_down(struct primary *p);
 /* Makes peers of the members of group.view. To a primary, exactly those count from now on. */
