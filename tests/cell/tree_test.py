@@ -287,7 +287,7 @@ class Tree(site.Case):
         with open(self.lab / 'a/early/file', 'wb', buffering=0) as file:
             os.rename(shutil.copy(PACTFS, self.path('bin/new')), self.node.program)
             self.assertIn('would', self.node.run('handover', self.lab, '--dry-run').stdout)
-            self.assertIn(f'the tree {self.lab} is served', self.node.run('handover', '--all').stdout)
+            self.assertIn(f'the tree {self.lab} is served', self.node.run('handover', '--all', '--home', self.node.home).stdout)
             file.write(b'open')
             site.write(self.lab / 'a/late/file', b'')
             site.write(self.lab / 'a/early/inner/file', b'')

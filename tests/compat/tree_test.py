@@ -40,7 +40,7 @@ class Tree(site.Case):
         self.node.up()
         self.node.wait_healthy('early')
         self.assertEqual(site.read(self.tree / 'lab/early/file'), b'old')
-        done = self.node.run('handover', '--all', code=1)
+        done = self.node.run('handover', '--all', '--home', self.node.home, code=1)
         self.assertIn('lab/early is served by', done.stdout)
         self.assertIn(f'the tree {self.tree} is not upgraded', done.stderr)
         site.write(self.tree / 'lab/late/file', b'it still mounts')
@@ -53,7 +53,7 @@ class Tree(site.Case):
         self.assertTrue(os.statvfs(self.tree / 'lab/early').f_flag & os.ST_NOEXEC)
         serving = [pid for pid in supervisor.all_processes() if f'\0{self.tree}' in text_of(f'/proc/{pid}/cmdline')]
         self.assertEqual({os.readlink(f'/proc/{pid}/exe') for pid in serving}, {self.node.program})
-        self.assertIn(f'the tree {self.tree} is served', self.node.run('handover', '--all').stdout)
+        self.assertIn(f'the tree {self.tree} is served', self.node.run('handover', '--all', '--home', self.node.home).stdout)
 
     def test_mounted_by_the_service(self):
         service = supervisor.Child('the service', [self.node.program, 'names', '--home', self.node.home, '--', str(self.tree)], stderr=subprocess.DEVNULL)

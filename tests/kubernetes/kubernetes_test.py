@@ -157,7 +157,7 @@ def finish(name):
 
 
 def wait_unmounted():
-    cluster.wait('the unmount', lambda: ' fuse.pactfs ' not in text_of('/proc/self/mounts'))
+    cluster.wait('the unmount', lambda: not sandbox.own_mounts())
 
 
 def wait_for_rounds():

@@ -61,7 +61,7 @@ class Guide(unittest.TestCase):
             self.assertRegex(printed, '(?s)^' + re.escape(shown).replace(re.escape('...\n'), '.*') + '$', command)
             if shlex.split(command)[-1] == 'serve':
                 until('the node', node_runs)
-        self.assertNotIn(' fuse.pactfs ', text_of('/proc/self/mounts'))
+        self.assertEqual(sandbox.own_mounts(), set())
 
 
 if __name__ == '__main__':

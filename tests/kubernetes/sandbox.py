@@ -30,6 +30,8 @@ KUBELET_SYSCTLS = {'vm/overcommit_memory': 1, 'vm/panic_on_oom': 0, 'kernel/pani
                    'kernel/keys/root_maxkeys': 1000000, 'kernel/keys/root_maxbytes': 25000000}
 COUNTERS = ('kernel/ns_last_pid', 'vm/stat_refresh')  # writable, but no settings
 
+inherited_mounts = set()  # the host's mounts of PactFS, when the sandbox began
+
 
 def hierarchies():
     """(mount point, file system type, controllers, this process's cgroup) for each hierarchy."""
@@ -101,6 +103,11 @@ def mount(*words):
     run('mount', '--no-mtab', *words)
 
 
+def own_mounts():
+    """The mounts of PactFS that were made inside the sandbox."""
+    return {line for line in text_of('/proc/self/mounts').splitlines() if ' fuse.pactfs ' in line} - inherited_mounts
+
+
 def mount_devices(top):
     """A privileged container gets every device that it finds in /dev."""
     dev = f'{top}/dev'
@@ -146,6 +153,7 @@ def furnish(top, logs, groups):
         pathlib.Path(group, 'cgroup.procs').write_text('0')
     unshare(NEW_MOUNT | NEW_CGROUP | NEW_UTS | NEW_IPC | NEW_NET)
     mount('--make-rprivate', '/')
+    inherited_mounts.update(own_mounts())
     mount_kernel(top, shown)
     mount_devices(top)
     pathlib.Path(top, 'resolv.conf').write_text('nameserver 127.0.0.1\n')
