@@ -33,6 +33,7 @@ class Nodes(advice.Case):
             doctor.follow('start-node')
 
         node.pause()
+        self.assertIn('did not answer in time', node.run('status', code=1).stderr)  # 3 would say that nothing runs
         with advice.ends(node, 'node-hangs') as doctor:
             doctor.advises('wait', 'restart its process')
             node.kill()
