@@ -6,7 +6,7 @@ import subprocess
 import time
 
 import join_test
-from harness import volume
+from harness import until, volume
 
 MIB = 1 << 20
 
@@ -42,6 +42,7 @@ class FullDisk(join_test.TwoNodes):
                 file.write(os.urandom(MIB))
                 os.fsync(file.fileno())
         self.wait_for_status('DISK FULL on c')
+        until("doctor's advice", lambda: 'applies deletions only when' in self.run_pactfs('doctor', self.first, '--json').stdout)
         os.unlink(ballast)
         self.wait_for_status('healthy')
 

@@ -385,12 +385,25 @@ static struct step *free_home_disk(const struct exam *exam, const struct node_fa
     return step;
 }
 
+/* Deletions in `volume` alone may never reach a replica that has left the view for lack of space. */
+static struct step *free_for_stale_replica(const struct exam *exam, const struct node_facts *node,
+                                           const struct volume_report *volume)
+{
+    struct step *step = free_home_disk(exam, node);
+    step->text = report_text(exam->arena,
+                             "%s The replica of %s there applies deletions only when it has the "
+                             "space to catch up. If it stays behind, enlarge the disk, or move "
+                             "the replica to another node.",
+                             step->text, volume->name);
+    return step;
+}
+
 static struct step *free_disks_of(const struct exam *exam, const struct node_facts *node)
 {
     EACH_ROW (volume, exam->facts->volumes) {
         EACH_ROW (full, volume->no_space)
             if (full->node == node->number)
-                return free_home_disk(exam, node);
+                return free_for_stale_replica(exam, node, volume);
         if (volume->full.yes && volume->view.primary.n == node->number)
             return free_home_disk(exam, node);
         EACH_ROW (replica, volume->evidence)
