@@ -93,6 +93,15 @@ class Listing(Case):
         self.assertRegex(listed, '0000000c .* held ')
         self.assertRegex(listed, '0000000d .* 2 h ')
 
+    def test_doctor_names_a_replica_before_a_backup(self):
+        """The first node only knows of lost changes. The second may have them."""
+        first, second = self.cell(2)
+        self.add_entry(first, '0000000c', 'witness', 'a' * 32)
+        self.add_entry(second, '0000000d', 'replica', 'a' * 32)
+        doctor = advice.Doctor(first, ())
+        doctor.wait('both findings', lambda: doctor.codes() >= {'changes-lost', 'replica-in-quarantine'})
+        self.assertIn('0000000d', doctor.advises('read-quarantine')[0])
+
 
 class OldRegistry(Case):
     def rescue_on_a_stale_member(self, others_run):

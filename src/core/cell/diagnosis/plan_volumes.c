@@ -337,24 +337,37 @@ static struct step *read_quarantine(const struct exam *exam, const char *machine
     return step_or(read, step_loses(exam, purge, "the changes that only this replica has"));
 }
 
-static bool is_of(const struct entry_report *entry, const struct volume_report *volume)
+struct entry_filter {
+    const struct volume_report *volume; /* NULL: any */
+    bool with_witnesses;
+};
+
+static bool matches(const struct entry_report *entry, struct entry_filter filter)
 {
-    return !volume || same_text(entry->uuid, volume->uuid);
+    return (!filter.volume || same_text(entry->uuid, filter.volume->uuid)) &&
+           (filter.with_witnesses || entry->kind.is != ENTRY_IS_WITNESS);
 }
 
-/* The first held entry of `volume`, or of any volume if that is NULL. */
-static struct step *read_held(const struct exam *exam, const struct volume_report *volume)
+static struct step *read_first_held(const struct exam *exam, struct entry_filter filter)
 {
     const struct cell_facts *facts = exam->facts;
     EACH_ROW (home, facts->homes)
         EACH_ROW (entry, home->quarantine)
-            if (awaits_review(entry) && !is_unused(facts, home) && is_of(entry, volume))
+            if (awaits_review(entry) && !is_unused(facts, home) && matches(entry, filter))
                 return read_quarantine(exam, home->name, home->path, entry);
     EACH_ROW (node, facts->nodes)
         EACH_ROW (entry, node->status.quarantine.held)
-            if (!running_home(facts, node) && is_of(entry, volume))
+            if (!running_home(facts, node) && matches(entry, filter))
                 return read_quarantine(exam, node->name, home_path(facts, node), entry);
     return NULL;
+}
+
+/* A held entry of `volume`, or of any volume if that is NULL. Replicas come first, because one may
+ * have the changes that a witness reports as lost. */
+static struct step *read_held(const struct exam *exam, const struct volume_report *volume)
+{
+    struct step *step = read_first_held(exam, (struct entry_filter){volume, false});
+    return step ? step : read_first_held(exam, (struct entry_filter){volume, true});
 }
 
 /* Files are copied back first, if the volume takes writes. Otherwise EX2 keeps their chunks. */
