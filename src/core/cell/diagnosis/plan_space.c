@@ -385,7 +385,7 @@ static struct step *free_home_disk(const struct exam *exam, const struct node_fa
     return step;
 }
 
-/* Deletions in `volume` alone may never reach a replica that has left the view for lack of space. */
+/* Deletions may never reach a replica that has left the view for lack of space. */
 static struct step *free_for_stale_replica(const struct exam *exam, const struct node_facts *node,
                                            const struct volume_report *volume)
 {
