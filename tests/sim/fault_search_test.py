@@ -38,7 +38,7 @@ class Search(unittest.TestCase):
 
     def test_a_failure_is_shrunk_and_replayed_without_the_search(self):
         failure = search('--seeds', '1-2000', '--mutant', 'reign_owes_nothing', program=INSTRUMENTED)['failure']
-        self.assertRegex(failure['text'], '^(OV6|stale read): ')
+        self.assertRegex(failure['text'], r'^(OV6: |stale read: |agent \d+ would use an old )')  # whichever check meets the stale cache first
         self.assertLessEqual(failure['set']['strikes'].count(';'), 2)
         words = shlex.split(failure['replay'])
         self.assertNotIn('--search', words)
