@@ -234,12 +234,6 @@ json_t *cell_not_running(const struct cell_home *home)
     return json_refusal(ERR_UNREACHABLE, sentence);
 }
 
-json_t *cell_node_silent(void)
-{
-    return json_refusal(ERR_TIMEOUT, "the node of this home did not answer in time, has exited, or "
-                                     "belongs to another user; its log is in the home.");
-}
-
 static json_t *ask_others(const struct cell_home *home, json_t *request,
                           const struct cell_work *work)
 {
@@ -275,7 +269,10 @@ static json_t *ask_nearest(const struct cell_home *home, json_t *request,
     if (home->file.node && client_open(&client, home->path)) {
         json_t *answer = client_ask_work(&client, request, work);
         client_close(&client);
-        return answer ? answer : cell_node_silent();
+        return answer ? answer
+                      : json_refusal(ERR_TIMEOUT,
+                                     "the node of this home did not answer in time, has exited, or "
+                                     "belongs to another user; its log is in the home.");
     }
     if (home->file.node && spec && spec->traits & REQUEST_LOCAL) {
         json_decref(request);

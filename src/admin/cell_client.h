@@ -45,8 +45,6 @@ struct cell_home *cell_home_at(const char *path);
 
 /* What is answered for a node that does not run. */
 json_t *cell_not_running(const struct cell_home *home);
-/* Likewise for one that runs and has not answered. Its code is ERR_TIMEOUT. */
-json_t *cell_node_silent(void);
 /* Consumes `request`. */
 json_t *cell_ask(const struct cell_home *home, json_t *request, int timeout_ms);
 /* The same, of any other node than the one of this home. */

@@ -414,17 +414,12 @@ int cell_status(const struct arguments *arguments, const struct cell_home *home)
         answer = client_ask_work(&client, with_health(cell_request("status", NULL, NULL)),
                                  &(struct cell_work){.timeout_ms = ANSWER_MS});
         client_close(&client);
-        answer = answer ? answer : cell_node_silent();
     } else {
         answer = cell_not_running(home);
     }
-    int code;
-    if (answer_ok(answer))
-        code = print_whole(arguments, home, answer, &own);
-    else if (home->file.node && refusal_code(answer) == ERR_TIMEOUT)
-        code = complain_answer(answer); /* the node may still run */
-    else
-        code = at_rest(arguments, home, answer, &own);
+    int code = answer_ok(answer) ? print_whole(arguments, home, answer, &own)
+               : answer          ? at_rest(arguments, home, answer, &own)
+                                 : complain_answer(answer); /* a silent node may still run */
     if (json_get_true(answer, "volumes_incomplete") || (code == EXIT_DONE && found.lacks_grant))
         code = EXIT_FAILED;
     json_decref(answer);
