@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """A token or a watcher whose position the volume has lost."""
+import contextlib
 import os
 import shutil
+import signal
 import time
 import unittest
 
 import harness
 from backup_history_test import restore_image, take_image
 from harness import site, until, watching
+from harness.processes import run, signal_all
 
 SKEW_S = 10  # a rescan also reports the files that changed so long before its gap
 
@@ -38,36 +41,121 @@ class LostPositions(site.Case):
         self.assertIn('has lost changes', n2.run('token', far, '--wait', lost, '--timeout', 30, code=1).stderr)
         n2.run('token', far, '--wait', kept)
 
-    @unittest.skipUnless(shutil.which('inotifywait'), 'needs inotifywait')
-    def test_watchers(self):
-        nodes = self.cell(2)
-        client = self.machine('client').join(nodes[0], role='client')
-        nodes[0].create('v', 'replicas=2', 'failover=1s')
-        writer = client.mount('v')
+
+@unittest.skipUnless(shutil.which('inotifywait'), 'needs inotifywait')
+class Watching(site.Case):
+    """The volume loses the removal of an old file."""
+
+    def begin(self, *keys):
+        self.nodes = self.cell(2)
+        self.client = self.machine('client').join(self.nodes[0], role='client')
+        self.nodes[0].create('v', 'replicas=2', *keys)
+        writer = self.client.mount('v')
         site.write(f'{writer}/file', b'old')
-        written = os.stat(f'{writer}/file').st_ctime
-        client.umount(writer)
-        site.together(lambda node: node.down('--force'), nodes)
-        site.together(take_image, nodes)
-        self.up(*nodes)
-        nodes[0].wait_healthy('v')
-        writer, reader = client.mount('v'), client.mount('v', '--notify')
-        until('the old version is not recent', lambda: time.time() > written + SKEW_S + 2)
-        lines, events = watching.feed(client, 'v'), watching.inotifywait(reader)
-        for reporter in lines, events:
+        self.written = os.stat(f'{writer}/file').st_ctime
+        self.client.umount(writer)
+
+    def watch(self):
+        self.writer, self.reader = self.client.mount('v'), self.client.mount('v', '--notify')
+        until('the old version is not recent', lambda: time.time() > self.written + SKEW_S + 2)
+        self.lines, self.events = watching.feed(self.client, 'v'), watching.inotifywait(self.reader)
+        for reporter in self.lines, self.events:
             self.addCleanup(reporter.end)
-        os.remove(f'{writer}/file')
-        os.mkfifo(f'{writer}/mark')
-        client.umount(writer)
-        for reporter in lines, events:
+
+    def remove_file(self):
+        run('rm', f'{self.writer}/file')
+        run('mkfifo', f'{self.writer}/mark')
+        for reporter in self.lines, self.events:
             reporter.through('mark')
-        self.assertEqual(os.listdir(reader), ['mark'])
-        self.kill(*nodes)
-        site.together(restore_image, nodes)
-        self.up(*nodes)
-        lines.through('rescan')
-        events.through('./file')
-        self.assertEqual(site.read(f'{reader}/file'), b'old')
+        self.assertEqual(run('ls', self.reader).split(), ['mark'])
+
+    def expect_the_file(self):
+        self.up(*self.nodes)
+        self.lines.through('rescan')
+        self.events.through('./file')
+        self.events.through('DELETE ./mark')
+        self.assertEqual(site.read(f'{self.reader}/file'), b'old')
+
+    def freeze(self, pids):
+        signal_all(pids, signal.SIGSTOP)
+        self.addCleanup(signal_all, pids, signal.SIGCONT)
+        return pids
+
+
+class Restore(Watching):
+    def take_images_when_stopped(self):
+        site.together(lambda node: node.down('--force'), self.nodes)
+        site.together(take_image, self.nodes)
+        self.up(*self.nodes)
+        self.nodes[0].wait_healthy('v')
+
+    def restore_images(self):
+        self.kill(*self.nodes)
+        site.together(restore_image, self.nodes)
+
+    def test_restored_nodes(self):
+        self.begin('failover=1s')
+        self.take_images_when_stopped()
+        self.watch()
+        self.remove_file()
+        self.client.umount(self.writer)
+        self.restore_images()
+        self.expect_the_file()
+
+    def test_loss_during_a_rescan(self):
+        self.begin('failover=2s')
+        self.take_images_when_stopped()
+        self.watch()
+        self.remove_file()
+        replayer = self.freeze([watching.replayer(self.client, self.reader)])  # the mount begins its rescan after the next event
+        os.mkfifo(f'{self.writer}/next')
+        self.lines.through('next')
+        self.kill(*self.nodes)
+        self.up(*self.nodes)
+        self.lines.through('rescan')
+        os.mkfifo(f'{self.writer}/leased')
+        self.lines.through('leased')
+        self.freeze(self.client.mount_pids(self.writer))  # the rescan's listing waits for this lease
+        signal_all(replayer, signal.SIGCONT)
+        self.events.through('next')
+        self.restore_images()
+        self.expect_the_file()
+
+
+@unittest.skipUnless(shutil.which('mkfs.ext4') and os.path.exists('/dev/loop-control'), 'needs mkfs.ext4 and loop devices')
+class PowerFailure(Watching):
+    def machine(self, name, **options):
+        """The nodes share a disk that can stall."""
+        machine = super().machine(name, **options)
+        if name != 'client':
+            machine.home = self.path('disk', name)
+        return machine
+
+    @contextlib.contextmanager
+    def stalled_disk(self):
+        run('fsfreeze', '-f', self.path('disk'))
+        try:
+            yield
+        finally:
+            run('fsfreeze', '-u', self.path('disk'))
+
+    def test_unsynced_removal(self):
+        run('mkfs.ext4', '-q', self.path('disk.ext4'), '2g')
+        os.mkdir(self.path('disk'))
+        run('mount', '-o', 'loop', self.path('disk.ext4'), self.path('disk'))
+        self.begin('failover=2s', 'cache=write-through+invalidate', 'durable=on-fsync')
+        self.watch()
+        with self.stalled_disk():
+            self.remove_file()
+            self.freeze([pid for node in self.nodes for pid in node.processes()])
+            for node in self.nodes:
+                run('cp', '-a', '--sparse=always', node.home, self.path(node.name))
+        self.kill(*self.nodes)  # their last writes have reached the disk, but not the copies
+        for node in self.nodes:
+            shutil.rmtree(node.home)
+            run('mv', self.path(node.name), node.home)
+        self.expect_the_file()
+        os.remove(f'{self.reader}/file')  # after a fork, this old process could change nothing
 
 
 if __name__ == '__main__':

@@ -177,6 +177,8 @@ uint32_t mount_executes(const struct mount *mount, uint64_t *inos, uint32_t most
 /* The volume has lost changes that programs may have seen. Whatever they have open gives errors
  * from now on, and the kernel drops its caches: see stale.h. */
 void mount_lose_history(struct mount *mount);
+/* It has lost only unsynced changes. Watchers get events for the files that have become older. */
+void mount_lose_unsynced(struct mount *mount);
 
 /* From now on closing a file makes a version, and this is the name of the machine that has made it;
  * it stays the caller's. NULL: no more. Not with editions, which do that themselves. */

@@ -345,6 +345,12 @@ void mount_lose_history(struct mount *mount)
         begin_loss(mount);
 }
 
+void mount_lose_unsynced(struct mount *mount)
+{
+    if (!mount->severed)
+        replay_lose_history(mount);
+}
+
 void stale_inherit(struct mount *mount)
 {
     const struct ledger_facts *facts = ledger_facts(mount->resumable.ledger);

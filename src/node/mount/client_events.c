@@ -97,6 +97,13 @@ static void forked(void *ctx)
     mounting_forked(ctx);
 }
 
+static void lapsed(void *ctx)
+{
+    const struct mounting *mounting = ctx;
+    if (mounting->mount)
+        mount_lose_unsynced(mounting->mount);
+}
+
 static void resumed(void *ctx, uint32_t changes)
 {
     (void)ctx;
@@ -147,6 +154,7 @@ void client_events_attach(struct mounting *mounting)
                                                           .recalled = recalled,
                                                           .renewed = renewed,
                                                           .forked = forked,
+                                                          .lapsed = lapsed,
                                                           .resumed = resumed,
                                                           .stays_fenced = stays_fenced,
                                                           .locks_lost = locks_lost,

@@ -847,9 +847,18 @@ static void a_commit_syncs_no_earlier_change(void **state)
     managers_free(all);
 }
 
-static void count_fork(void *forks)
+struct losses {
+    uint32_t forks, lapses;
+};
+
+static void count_fork(void *ctx)
 {
-    ++*(uint32_t *)forks;
+    ((struct losses *)ctx)->forks++;
+}
+
+static void count_lapse(void *ctx)
+{
+    ((struct losses *)ctx)->lapses++;
 }
 
 /* PO3, PO4. The client has made three changes, and the first two are on the disks. */
@@ -857,11 +866,12 @@ static void check_loss(bool synced, uint64_t survive, enum err change_err, enum 
 {
     struct managers *all = managers_new(31, 3);
     struct ask next = {0};
-    uint32_t forks = 0;
+    struct losses losses = {0};
     ancestry_fork(&all->ancestry, 0, 11);
     managers_view(all, 1, 1);
-    managers_agent(all,
-                   (struct remote_options){.synced = synced, .forked = count_fork, .ctx = &forks});
+    const struct remote_options options = {
+        .synced = synced, .forked = count_fork, .lapsed = count_lapse, .ctx = &losses};
+    managers_agent(all, options);
     assert_int_equal(begin(all, SECOND), OK);
     for (; all->clock < 3; all->stable = all->clock)
         succeed(all, (struct fs_op){.code = FS_SETATTR, .ino = 5});
@@ -873,7 +883,8 @@ static void check_loss(bool synced, uint64_t survive, enum err change_err, enum 
     ask_wait(all, &next);
     assert_int_equal(next.request.err, change_err);
     assert_int_equal(all->effects[6], change_err == OK);
-    assert_int_equal(forks, change_err == ERR_FORKED);
+    assert_int_equal(losses.forks, change_err == ERR_FORKED);
+    assert_int_equal(losses.lapses, survive < 3 && change_err == OK);
     ask_end(&next);
     assert_int_equal(sync_all(all), sync_err);
     succeed(all, (struct fs_op){.code = FS_SETATTR, .ino = 7});

@@ -156,6 +156,8 @@ static void take_lapse(struct remote *remote)
     memo_forget(remote);
     if (remote->changes != remote->synced)
         unstable_lapse(remote);
+    if (remote->options.lapsed)
+        remote->options.lapsed(remote->options.ctx);
 }
 
 void position_fork(struct remote *remote)

@@ -107,6 +107,8 @@ struct remote_options {
     /* The volume has lost changes that this client has seen (position.h). Files that are open must
      * not be used any more. Requests fail until this has returned. May be NULL. */
     void (*forked)(void *ctx);
+    /* Likewise, but only unsynced ones, so open files stay valid. May be NULL. */
+    void (*lapsed)(void *ctx);
     /* With the session so many locks were lost, which others may hold now. Their owners get
      * LOCK_LOST. NULL: whoever asks is told. */
     void (*locks_lost)(void *ctx, uint32_t count);

@@ -62,8 +62,9 @@ struct rescan {
     struct hash_table pending, listed; /* directories */
     struct fs_attr dir;                /* that is being listed; ino 0: none */
     uint64_t cookie;
-    uint64_t since_ns; /* changes from then on may have been missed; 0: none */
-    uint64_t due_ns;   /* it may begin then */
+    uint64_t since_ns;   /* changes from then on may have been missed; 0: none */
+    uint64_t due_ns;     /* it may begin then */
+    uint64_t resumes_ns; /* it lists nothing before then */
     bool begun, waits;
     struct text events;
     struct bytes unread; /* of `events` */
@@ -139,6 +140,8 @@ bool arrivals_next(struct replay *replay, struct event *out);
 
 /* Changes in `dir` from `since_ns` on may have been missed. Directory 0 stands for all. */
 void rescan_want(struct replay *replay, uint64_t dir, uint64_t since_ns);
+/* Anything may have changed, however old it looks. */
+void rescan_restart(struct replay *replay);
 enum rescan_state { RESCAN_IDLE, RESCAN_WAITS, RESCAN_EVENT };
 /* `feed_is_idle` lets a rescan of single directories begin. After WAITS, replay_advance runs. */
 enum rescan_state rescan_next(struct replay *replay, bool feed_is_idle, struct event *out);

@@ -276,10 +276,9 @@ enum err mount_notify_state(const struct mount *mount)
 void replay_lose_history(struct mount *mount)
 {
     struct replay *replay = mount->replay;
-    const uint64_t since_ever_ns = 1;
     if (!replay)
         return;
-    rescan_want(replay, 0, since_ever_ns);
+    rescan_restart(replay);
     if (replay->state == REPLAY_RUNS)
         later(replay, 0);
 }

@@ -9,13 +9,18 @@
  *        So does a directory an ATTRIB, for removed names that no program here has seen.
  *   RC3  It never makes a CLOSE, because a writer may still have the file open.
  *   RC4  The gap stays in `memory` until the rescan has ended, so the next process repeats it.
- *   RC5  After a lost history, the gap has no beginning: an undone change leaves an old time.
+ *   RC5  After a lost history, the gap has no beginning: an undone change leaves an old time. A
+ *        rescan that is under way begins again, because its listings are of that history.
+ *   RC6  A listing that the volume has not answered is repeated, but only after a pause. The client
+ *        refuses all requests at once while it ends a session.
  */
 #include "core/client/refs.h"
 #include "io/fuse/replay/private.h"
 
 #define SKEW_NS      UINT64_C(10000000000) /* between the clocks of the writer and the primary */
 #define SETTLE_NS    UINT64_C(200000000)   /* for the event that says where a directory has gone */
+#define PAUSE_NS     UINT64_C(100000000)   /* RC6 */
+#define EVER_NS      UINT64_C(1)           /* RC5 */
 #define PAGE_ENTRIES 1024u
 
 static const struct hash_shape shape = {sizeof(uint64_t), sizeof(uint64_t)};
@@ -43,6 +48,16 @@ void rescan_want(struct replay *replay, uint64_t dir, uint64_t since_ns)
     rescan->due_ns = 0;
     hash_add(&rescan->pending, shape, &replay->mount->top, NULL);
     agent_each(replay->mount->agent, want_held, replay);
+}
+
+/* RC5 */
+void rescan_restart(struct replay *replay)
+{
+    struct rescan *rescan = &replay->rescan;
+    rescan->begun = false;
+    rescan->dir.ino = 0;
+    hash_free(&rescan->listed);
+    rescan_want(replay, 0, EVER_NS);
 }
 
 /* --- differences --- */
@@ -143,12 +158,16 @@ static void add_removals(struct replay *replay)
 static void take_answer(struct replay *replay)
 {
     struct rescan *rescan = &replay->rescan;
+    struct env *env = replay->mount->env;
     const enum err err = rescan->request.err;
+    const bool is_wanted = rescan->dir.ino && !replay->mount->severed; /* RC5 */
     rescan->waits = false;
     replay->mount->calls--;
-    if (err == OK && !replay->mount->severed)
+    if (err == ERR_TIMEOUT || err == ERR_FORKED) /* RC6 */
+        rescan->resumes_ns = env->ops->mono_ns(env) + PAUSE_NS;
+    else if (err == OK && is_wanted)
         take_page(replay, &rescan->request.result);
-    else if (err != ERR_TIMEOUT || replay->state != REPLAY_RUNS) /* else it is asked again */
+    else
         end_directory(replay, false);
     rescan->unread = (struct bytes){(const uint8_t *)rescan->events.data, rescan->events.len};
     request_end(&rescan->request);
@@ -208,6 +227,17 @@ static bool may_begin(struct replay *replay, bool feed_is_idle)
     return feed_is_idle && now >= rescan->due_ns;
 }
 
+/* RC6. True: the timer runs until the end of the pause. */
+static bool pauses(struct replay *replay)
+{
+    struct env *env = replay->mount->env;
+    const uint64_t now = env->ops->mono_ns(env);
+    if (now >= replay->rescan.resumes_ns)
+        return false;
+    env->ops->timer_start(env, &replay->timer, replay->rescan.resumes_ns - now);
+    return true;
+}
+
 enum rescan_state rescan_next(struct replay *replay, bool feed_is_idle, struct event *out)
 {
     struct rescan *rescan = &replay->rescan;
@@ -220,6 +250,8 @@ enum rescan_state rescan_next(struct replay *replay, bool feed_is_idle, struct e
             return RESCAN_EVENT;
         INVARIANT(rescan->unread.len == 0);
         text_clear(&rescan->events);
+        if (pauses(replay))
+            return RESCAN_WAITS;
         if (rescan->dir.ino) {
             list_page(replay);
         } else if (rescan->pending.count) {
