@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """A cell that a release left in a partition starts with this version, and merges the conflicting changes that were never sent."""
+import errno
 import os
 import pathlib
 import re
@@ -44,8 +45,10 @@ class Release02(unittest.TestCase):
         def converged():
             try:
                 one, other = map(files, mounts)
-            except FileNotFoundError:  # the merge is under way
-                return None
+            except OSError as error:
+                if error.errno in (errno.ENOENT, errno.ESTALE):  # the merge has replaced a name, or a directory that was being listed
+                    return None
+                raise
             return one == other and {'last-of-cell', 'last-of-away'} <= set(map(os.path.basename, one)) and one
 
         found = mm.until('both sides have the same files', converged)
