@@ -181,7 +181,8 @@ struct cell_volume *ask_volume(struct ask *ask)
     const char *near = nearest_volume(ask, name);
     if (!cell->catalog->known || (access_asker(ask) && !access_known(cell)))
         ask_fail(ask, ERR_REGISTRY,
-                 "This node has not reached the registry yet, and does not know a volume '%s'.",
+                 "This node has not reached the registry yet, so it cannot look up '%s'. See: "
+                 "pactfs status",
                  name);
     else if (access_asker(ask))
         ask_fail(ask, ERR_NO_VOLUME,
