@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: MIT
 """A token or a watcher whose position the volume has lost."""
 import contextlib
+import itertools
 import os
 import shutil
 import signal
@@ -10,7 +11,7 @@ import unittest
 
 import harness
 from backup_history_test import restore_image, take_image
-from harness import site, until, watching
+from harness import site, supervisor, until, watching
 from harness.processes import run, signal_all
 
 SKEW_S = 10  # a rescan also reports the files that changed so long before its gap
@@ -55,8 +56,11 @@ class Watching(site.Case):
         self.written = os.stat(f'{writer}/file').st_ctime
         self.client.umount(writer)
 
-    def watch(self):
-        self.writer, self.reader = self.client.mount('v'), self.client.mount('v', '--notify')
+    def watch(self, *wrapper):
+        self.writer, self.reader = self.client.mount('v'), self.path('reader')
+        self.client.execute([*wrapper, self.client.program, 'mount', 'v', self.reader, '--notify'])
+        for pid in self.client.mount_pids(self.reader):
+            supervisor.watch(pid, 'the mount with --notify')
         until('the old version is not recent', lambda: time.time() > self.written + SKEW_S + 2)
         self.lines, self.events = watching.feed(self.client, 'v'), watching.inotifywait(self.reader)
         for reporter in self.lines, self.events:
@@ -67,7 +71,7 @@ class Watching(site.Case):
         run('mkfifo', f'{self.writer}/mark')
         for reporter in self.lines, self.events:
             reporter.through('mark')
-        self.assertEqual(run('ls', self.reader).split(), ['mark'])
+        self.assertNotIn('file', run('ls', self.reader).split())
 
     def expect_the_file(self):
         self.up(*self.nodes)
@@ -101,6 +105,35 @@ class Restore(Watching):
         self.client.umount(self.writer)
         self.restore_images()
         self.expect_the_file()
+
+    def change(self, line):
+        """In a session of its own."""
+        where = self.client.mount('v')
+        run('env', '-C', where, 'sh', '-ec', line)
+        self.client.umount(where)
+
+    def test_undone_moves_of_directories(self):
+        self.begin('failover=1s')
+        self.change('mkdir -p one/dir two/old/dir')
+        self.take_images_when_stopped()
+        self.change('mkdir lost1 lost2 lost3 one/new; mv one/dir one/new; mv two/old/dir two; rmdir two/old')
+        self.watch('setpriv', '--bounding-set', '-dac_read_search')  # like an ordinary user's mount, it finds directories only by path
+        self.client.umount(self.writer)
+        reader = self.freeze(self.client.mount_pids(self.reader))
+        self.restore_images()
+        self.up(*self.nodes)
+        self.change('mkfifo a')
+        self.change('mkfifo b')  # one of these gets the inode number of a lost directory
+        signal_all(reader, signal.SIGCONT)
+        gone = {f'DELETE,ISDIR ./{name}' for name in ('one/new', 'two/dir', 'lost1', 'lost2', 'lost3')}
+        until('the rescan has its events', lambda: {'CREATE ./a', 'CREATE ./b', *gone} <= set(self.events.lines))
+        writer, names = self.client.mount('v'), itertools.count()
+        for folder in 'one/dir', 'two/old/dir':  # inotifywait may not have added its watch yet
+
+            def is_watched(folder=folder):
+                os.mkfifo(f'{writer}/{folder}/later{next(names)}')
+                return any(line.startswith(f'CREATE ./{folder}/later') for line in self.events.lines)
+            until(f'{folder} raises events under that path', is_watched)
 
     def test_loss_during_a_rescan(self):
         self.begin('failover=2s')

@@ -144,15 +144,20 @@ static void moved(struct mount *mount, const struct fs_attr *attr, uint64_t pare
     resume_touch(mount, attr->ino);
 }
 
-/* `attr`: what did; ino 0: nothing. */
-static void died(struct call *call, const struct fs_attr *attr)
+void place_forsake(struct mount *mount, uint64_t ino)
 {
-    bool another = call->victim && call->victim != attr->ino;
-    struct ref_note *note = another ? agent_note(call->mount->agent, call->victim) : NULL;
+    struct ref_note *note = agent_note(mount->agent, ino);
     if (!note)
         return;
     note->place = NOWHERE;
-    resume_touch(call->mount, call->victim);
+    resume_touch(mount, ino);
+}
+
+/* `attr`: what did; ino 0: nothing. */
+static void died(struct call *call, const struct fs_attr *attr)
+{
+    if (call->victim && call->victim != attr->ino)
+        place_forsake(call->mount, call->victim);
 }
 
 void place_renamed(struct call *call)

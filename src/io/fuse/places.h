@@ -22,6 +22,8 @@ uint64_t place_number(const struct mount *mount, const struct fs_attr *attr);
 
 /* The file, which is open, is another one to the kernel for whoever finds it from now on. */
 void place_split(struct mount *mount, uint64_t ino);
+/* Likewise the directory, wherever it is found next. */
+void place_forsake(struct mount *mount, uint64_t ino);
 
 /* --- found by number: handles.c --- */
 

@@ -13,6 +13,8 @@
  *        next process. That gives the entry its name back, which getcwd(2) shows.
  *   RL5  A file whose rename cannot be replayed gets a close under its new name, because watchers
  *        take either for the arrival of a whole file.
+ *   RL6  A directory whose rename cannot be replayed becomes another inode to the kernel. Else its
+ *        watchers would get their old watch again, and go on naming it by the old path.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -90,9 +92,11 @@ static void push_aside(struct replay *replay, struct step step, const struct sit
     push_on(replay, REPLAY_ASIDE, &site, &directory);
 }
 
-/* RL5 */
+/* RL5, RL6 */
 static void push_in_halves(struct replay *replay, const struct step *rename)
 {
+    if (rename->nodeid && rename->nodeid == nodeid_of(replay, rename->ino))
+        place_forsake(replay->mount, rename->ino);
     if (rename->at.dir && !rename->is_dir)
         push_on(replay, REPLAY_CLOSE, &rename->at, rename);
     if (rename->at.dir)
@@ -326,6 +330,12 @@ static void recover(struct replay *replay, struct step step, int error)
     }
 }
 
+/* RL3. A rescan has found a directory in its new place, and its old parent may no longer exist. */
+static bool has_vanished_source(const struct plan *plan, const struct step *step)
+{
+    return !plan->time_ns && plan->change.call == REPLAY_RENAME && step->call == REPLAY_REMOVE;
+}
+
 void plan_result(struct replay *replay, const struct replay_result *result)
 {
     struct plan *plan = &replay->plan;
@@ -344,7 +354,7 @@ void plan_result(struct replay *replay, const struct replay_result *result)
     } else if (result->unreached && step.call == REPLAY_RENAME && step.at.dir && step.from.dir) {
         push_in_halves(replay, &step);
     } else if (result->unreached) {
-        plan->missed = true;
+        plan->missed |= !has_vanished_source(plan, &step);
     } else if (blocker.ino) {
         go_around(replay, step, &blocker);
     } else {

@@ -15,6 +15,7 @@
  *        refuses all requests at once while it ends a session.
  */
 #include "core/client/refs.h"
+#include "io/fuse/handles.h"
 #include "io/fuse/replay/private.h"
 
 #define SKEW_NS      UINT64_C(10000000000) /* between the clocks of the writer and the primary */
@@ -81,13 +82,22 @@ static void add_removal(struct rescan *rescan, const struct shadow_name *name)
                                                .at = place_of(name)});
 }
 
+/* After a lost history, another file can have the inode number of a directory. */
+static struct shadow_name *former_name(const struct replay *replay, const struct fs_attr *attr)
+{
+    struct shadow_name *old = shadow_of_directory(replay->shadow, attr->ino);
+    if (!old || !S_ISDIR(attr->mode))
+        return NULL;
+    return !old->generation || old->generation == handle_generation(attr) ? old : NULL;
+}
+
 /* A program that has found a name during the gap has not told the watchers of it. */
 static void compare(struct replay *replay, const struct fs_entry *entry)
 {
     struct rescan *rescan = &replay->rescan;
     const struct fs_attr *attr = &entry->attr;
     struct shadow_name *name = shadow_find(replay->shadow, rescan->dir.ino, entry->name);
-    struct shadow_name *old = shadow_of_directory(replay->shadow, attr->ino);
+    struct shadow_name *old = former_name(replay, attr);
     struct event event = {.kind = EVENT_CREATE,
                           .ino = attr->ino,
                           .is_dir = S_ISDIR(attr->mode),

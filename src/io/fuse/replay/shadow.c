@@ -40,7 +40,7 @@ static const struct hash_shape name_shape = {sizeof(struct name_key), sizeof(str
 
 struct by_inode {
     uint64_t ino;
-    uint32_t at;
+    uint32_t oldest, newest; /* of its names: a scan can find it before its old name is removed */
 };
 static const struct hash_shape inode_shape = {sizeof(uint64_t), sizeof(struct by_inode)};
 
@@ -95,16 +95,23 @@ struct shadow_name *shadow_find(const struct shadow *shadow, uint64_t dir, struc
 struct shadow_name *shadow_of_directory(const struct shadow *shadow, uint64_t ino)
 {
     const struct by_inode *found = hash_find(&shadow->directories, inode_shape, &ino);
-    struct shadow_name *name = found ? name_at(shadow, found->at) : NULL;
-    return name && name->shown == ino ? name : NULL;
+    if (!found)
+        return NULL;
+    struct shadow_name *name = name_at(shadow, found->oldest);
+    if (name->shown != ino)
+        name = name_at(shadow, found->newest);
+    return name->shown == ino ? name : NULL;
 }
 
 static void index_directory(struct shadow *shadow, const struct shadow_name *name)
 {
-    if (!name->shown || !name->is_dir || shadow_of_directory(shadow, name->shown))
+    if (!name->shown || !name->is_dir)
         return;
-    struct by_inode *entry = hash_add(&shadow->directories, inode_shape, &name->shown, NULL);
-    entry->at = offset_of(shadow, name);
+    bool is_new;
+    struct by_inode *entry = hash_add(&shadow->directories, inode_shape, &name->shown, &is_new);
+    entry->newest = offset_of(shadow, name);
+    if (is_new || name_at(shadow, entry->oldest)->shown != name->shown)
+        entry->oldest = entry->newest;
 }
 
 static void index_name(struct shadow *shadow, const struct shadow_name *name)

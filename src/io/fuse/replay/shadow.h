@@ -67,7 +67,7 @@ struct shadow_name *shadow_find(const struct shadow *shadow, uint64_t dir, struc
 struct shadow_name *shadow_add(struct shadow *shadow, uint64_t dir, struct bytes name);
 /* Programs know this inode under the name from now on; 0: none. */
 void shadow_show(struct shadow *shadow, struct shadow_name *name, uint64_t ino, bool is_dir);
-/* The oldest name under which programs still know this directory. */
+/* The oldest name under which programs still know this directory, or else the newest. */
 struct shadow_name *shadow_of_directory(const struct shadow *shadow, uint64_t ino);
 /* Appends the path from `top` to a directory; nothing for `top`. False: it is not known. */
 bool shadow_path(const struct shadow *shadow, uint64_t top, uint64_t ino, struct text *path);
