@@ -71,7 +71,7 @@ class Watching(site.Case):
         run('mkfifo', f'{self.writer}/mark')
         for reporter in self.lines, self.events:
             reporter.through('mark')
-        self.assertNotIn('file', run('ls', self.reader).split())
+        self.assertEqual(run('ls', self.reader).split(), ['mark'])
 
     def expect_the_file(self):
         self.up(*self.nodes)
