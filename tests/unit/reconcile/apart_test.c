@@ -438,6 +438,9 @@ static void against_connected_machines(void **state)
         bool kept; /* a removal is listed */
     } cases[] = {
         {"mk d;w d/f 1", "mv d/f g", "rmr d", "g=1", true},
+        {"mk d;w d/f 1", "mv d/f g;mv g d/f;mv d/f g", "rmr d", "g=1", true},
+        {"mk d;w d/f 1;w g 2", "mv g d/g;mv d/g g", "rmr d", "g=2", false},
+        {"mk d;w d/f 1;w g 2;ln g h", "mv g d/g;mv d/g d/h", "rmr d", "d/ d/h=2 h=2", true},
         {"w f old", "w f v;rm f", "mv f g;a g a", "g=olda", true},
         {"mk d;w f 1", "a f v", "ln f d/g;w d/g a;rmr d", "d/ d/g=1v d/g~A=a f=1v", true},
         {"mk d;w f 1", "ln f d/g", "mv f h;rmr d", "d/ d/g=1 h=1", true},
@@ -466,9 +469,11 @@ static void against_connected_machines(void **state)
 /* A program that still has it open would write into a version that is not its own. */
 static void a_removed_file_that_stays_is_stale(void **state)
 {
-    static const char *const cases[][2] = {{"w d/f v", "rm d/f"},  {"w d/f v", "rmr d"},
-                                           {"mv d/f g", "rmr d"},  {"mv d e", "rmr d"},
-                                           {"ln d/f g", "rm d/f"}, {"w d/f v", "mv h d/f"}};
+    static const char *const cases[][2] = {
+        {"w d/f v", "rm d/f"},          {"w d/f v", "rmr d"},
+        {"mv d/f g", "rmr d"},          {"mv d e", "rmr d"},
+        {"ln d/f g", "rm d/f"},         {"w d/f v", "mv h d/f"},
+        {"mv d/f g;mv g d/f", "rmr d"}, {"w d/f v", "mk e;mv d e/d;rmr e"}};
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         world_begin(&world, 1);
@@ -528,6 +533,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(comes_back_without_traces),
         cmocka_unit_test(own_line_hides_no_other),
         cmocka_unit_test(a_removed_file_that_stays_is_stale),
+        cmocka_unit_test(named_files_stay_usable),
         cmocka_unit_test(against_connected_machines),
         cmocka_unit_test(each_change_renews_the_change_time),
     };

@@ -343,7 +343,7 @@ void machine_return_folded(struct world *w, uint32_t node)
     assert_non_null(entries);
     for (uint32_t i = 0; i < count; i++)
         entries[i].change = decoded(m, &m->log[m->sent + i]);
-    fold(entries, count);
+    fold(entries, count, &m->arena);
     for (uint32_t i = 0; i < count; i++) {
         struct bytes contents = {0};
         uint8_t *text = arena_alloc(&m->arena, FILE_ROOM);

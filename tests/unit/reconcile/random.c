@@ -11,6 +11,7 @@
  *      2 and 3 hold of what was folded, where nobody appends: what is appended to stays, with what
  *      it was appended to.
  *   4  The volume hangs together after each change (machines.c sees to that).
+ *   5  A program can go on using a file that had a name on its machine when that came back.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -21,6 +22,7 @@
 
 #include "../soak.h"
 #include "core/base/chance.h"
+#include "core/fs/inode.h"
 #include "machines.h"
 #include "rooms.h"
 
@@ -309,4 +311,86 @@ void anything_goes(void **state)
             print_error("seed %llu: who comes back first decides\n", (unsigned long long)seed);
         assert_memory_equal(first, second, sizeof first);
     }
+}
+
+/* --- open files --- */
+
+/* Mostly moves and links, so that files pass through directories that others remove. */
+static void shuffle(struct game *g, uint32_t node)
+{
+    char path[PATH_ROOM];
+    char to[PATH_ROOM];
+    if (!draw(g, 3) || !any_path(g, node, false, path)) {
+        act(g, node);
+        return;
+    }
+    if (!is_free(g, node, new_path(g, node, to)))
+        return;
+    snprintf(g->script, sizeof g->script, "%s %s %s", draw(g, 4) ? "mv" : "ln", path, to);
+    if (getenv("APART_SHOW"))
+        print_message("%u: %s\n", (unsigned)node, g->script);
+    play(g->w, node, g->script);
+}
+
+static bool can_use(struct world *w, uint32_t node, uint64_t ino)
+{
+    struct fs_op op = {.code = FS_SEEK,
+                       .flags = FS_SEEK_VERSION,
+                       .ino = ino,
+                       .version = {w->machines[node].seen, node}};
+    assert_int_equal(machine_do(w, 0, &op), OK);
+    return do_getattr(&w->volume, w->volume.result.version_ino) == OK;
+}
+
+static bool judge_open_files(struct world *w, uint32_t node, uint64_t seed)
+{
+    struct fixture *copy = fixture_of(w, node);
+    for (size_t i = 0; i < copy->count; i++) {
+        const struct object_key key = copy->items[i]->key;
+        if (key.kind != OBJECT_INODE || do_getattr(copy, key.ino) != OK)
+            continue;
+        const struct fs_attr attr = copy->result.attr;
+        if ((attr.mode & FS_TYPE) == FS_REG && attr.nlink && !can_use(w, node, attr.ino)) {
+            print_error("seed %llu: inode %llu is stale for %u\n", (unsigned long long)seed,
+                        (unsigned long long)attr.ino, (unsigned)node);
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool play_with_open_files(uint64_t seed)
+{
+    static struct world world;
+    static struct game g;
+    g = (struct game){.w = &world, .appends = true};
+    chance_seed(&g.chance, seed);
+    world_begin(&world, 1 + draw(&g, 2));
+    play(&world, 0, "mk d;mk e;w f 1;w d/g 2");
+    for (uint32_t i = draw(&g, 4); i > 0; i--)
+        shuffle(&g, 0);
+    for (uint32_t node = 1; node <= world.count; node++)
+        machine_take(&world, node);
+    show(&g, "taken");
+    for (uint32_t i = draw(&g, 12); i > 0; i--) {
+        const uint32_t node = draw(&g, world.count + 1);
+        (node && draw(&g, 2) ? act : shuffle)(&g, node);
+    }
+    come_back(&g, 0, true);
+    bool good = true;
+    for (uint32_t node = 1; node <= world.count; node++)
+        good &= judge_open_files(&world, node, seed);
+    world_end(&world);
+    return good;
+}
+
+void named_files_stay_usable(void **state)
+{
+    const char *one = getenv("APART_SEED");
+    const uint64_t last = one ? strtoull(one, nullptr, 10) : soak_count(1000, 20000);
+    uint32_t failed = 0;
+    (void)state;
+    for (uint64_t seed = one ? last : 1; seed <= last; seed++)
+        failed += !play_with_open_files(seed);
+    assert_int_equal(failed, 0);
 }

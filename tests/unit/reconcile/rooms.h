@@ -5,7 +5,8 @@
 #ifndef PACTFS_TESTS_APART_ROOMS_H
 #define PACTFS_TESTS_APART_ROOMS_H
 
-void anything_goes(void **state);    /* random.c */
-void lists_are_merged(void **state); /* acl_test.c */
+void anything_goes(void **state);           /* random.c */
+void named_files_stay_usable(void **state); /* random.c */
+void lists_are_merged(void **state);        /* acl_test.c */
 
 #endif

@@ -67,7 +67,7 @@ struct apart_round {
     uint32_t batch_count, batch_most;
     uint32_t window; /* a further limit of the batch: learn_fates */
     size_t batch_bytes;
-    uint32_t batch_below; /* the sum of entry.below */
+    uint32_t batch_below; /* the sum of apart_removed.count */
     uint8_t *buffer;
     struct request read, send;
     struct store_sync sync;

@@ -139,7 +139,7 @@ static void begin_round(struct apart_agent *a)
         a->options.failed(a->options.ctx, err);
         return;
     }
-    fold(round->entries, round->count);
+    fold(round->entries, round->count, &round->arena);
     drop_unfinished(a);
     store_pin(a->options.store, store_last_stamp(a->options.store), &round->pin);
     arena_reset(&round->sending);
@@ -326,7 +326,7 @@ static void add(struct apart_round *round, const struct apart_change *change, bo
         .number = number, .more = more, .bytes = change_encode(change, &round->sending)};
     round->batch_from[round->batch_count++] = round->at;
     round->batch_bytes += sent->bytes.len;
-    round->batch_below += round->entries[round->at].below;
+    round->batch_below += change->removed.count;
 }
 
 static uint64_t number_at(const struct apart_round *round)
@@ -492,9 +492,10 @@ static bool read_part(struct apart_agent *a)
 
 static bool is_full(const struct apart_round *round)
 {
+    const uint32_t below = round->entries[round->at].change.removed.count;
     return round->batch_count + 2 > round->batch_most || round->batch_count >= round->window ||
            round->batch_bytes >= BATCH_BYTES - PART_BYTES ||
-           round->batch_count + round->batch_below + round->entries[round->at].below >= BATCH_MOST;
+           round->batch_count + round->batch_below + below >= BATCH_MOST;
 }
 
 static void go_on(struct apart_agent *a)

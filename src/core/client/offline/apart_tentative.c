@@ -227,7 +227,7 @@ enum err apart_each_tentative(const struct apart_agent *a, struct apart_listing 
     arena_init(&l.scratch);
     enum err err = log_each(a, &walk);
     if (err == OK)
-        fold(l.entries, l.count);
+        fold(l.entries, l.count, &l.arena);
     for (uint32_t i = 0; err == OK && wanted && i < l.count; i++)
         if (describe(&l, &l.entries[i], &one))
             wanted = listing->each(listing->ctx, &one);

@@ -311,12 +311,40 @@ static bool has_ancestor(const struct fs_op *op)
     return op->code == FS_WRITE || op->code == FS_TMPFILE;
 }
 
+/* `removed` is encoded in the place of op.value, which a removal does not use. */
+static bool has_removed(const struct apart_change *change)
+{
+    return change->tree && change->op.code == FS_RMDIR;
+}
+
+static struct bytes encode_removed(struct apart_removed removed, struct arena *arena)
+{
+    const size_t size = removed.count * sizeof *removed.inos;
+    uint8_t *start = arena_alloc(arena, size);
+    struct cursor c = cursor_over(start, size);
+    for (uint32_t i = 0; i < removed.count; i++)
+        put_u64(&c, removed.inos[i]);
+    return (struct bytes){start, size};
+}
+
+static struct apart_removed decode_removed(struct bytes value, struct arena *arena)
+{
+    struct cursor c = cursor_over(value.data, value.len);
+    struct apart_removed removed = {.count = (uint32_t)(value.len / sizeof *removed.inos)};
+    removed.inos = ARENA_ARRAY(arena, uint64_t, removed.count);
+    for (uint32_t i = 0; i < removed.count; i++)
+        removed.inos[i] = get_u64(&c);
+    return removed;
+}
+
 struct bytes change_encode(const struct apart_change *change, struct arena *arena)
 {
     struct fs_op op = change->op;
+    if (has_removed(change))
+        op.value = encode_removed(change->removed, arena);
     if (has_ancestor(&op))
         op.rdev = change->ancestor;
-    size_t room = size_of(change);
+    size_t room = size_of(change) + (change->removed.count * sizeof *change->removed.inos);
     struct cursor c = cursor_over(arena_alloc(arena, room), room);
     const uint8_t *start = c.at;
     put_u8(&c, !change->versions           ? CHANGE_FORM
@@ -404,6 +432,11 @@ enum err change_decode(struct bytes bytes, struct arena *arena, struct apart_cha
     if (has_ancestor(&change.op) && change.op.rdev <= ANCESTOR_ITSELF) {
         change.ancestor = (enum apart_ancestor)change.op.rdev;
         change.op.rdev = 0;
+    }
+    if (has_removed(&change)) {
+        c.bad |= change.op.value.len % sizeof *change.removed.inos != 0;
+        change.removed = decode_removed(change.op.value, arena);
+        change.op.value = (struct bytes){};
     }
     change.acl = get_text(&c, ACL_BYTES_MAX);
     change.contents = get_contents(&c, arena);

@@ -42,6 +42,7 @@ struct folding {
     uint32_t *next;         /* of the changes about the same inode */
     uint32_t *next_removed; /* of the removals in the same directory */
     uint32_t *weight;       /* names that a removal takes */
+    uint32_t *absorber;     /* AF4: the place of the removal that stands for this one */
 };
 
 static struct known *know(struct folding *f, uint64_t ino)
@@ -491,16 +492,35 @@ static void absorb(struct folding *f, struct known *dir, uint32_t place)
     uint32_t weight = 1;
     for (uint32_t at = dir->removed; at; at = f->next_removed[at - 1])
         weight += entry_at(f, at)->dropped ? 0 : f->weight[at - 1];
-    for (uint32_t at = dir->removed; at; at = f->next_removed[at - 1])
-        if (weight > TREE_MOST)
+    for (uint32_t at = dir->removed; at; at = f->next_removed[at - 1]) {
+        if (weight > TREE_MOST) {
             entry_at(f, at)->change.part = true;
-        else
+        } else if (!entry_at(f, at)->dropped) {
+            f->absorber[at - 1] = place;
             drop(f, at);
+        }
+    }
     if (weight == 1 || weight > TREE_MOST)
         return;
     f->weight[place - 1] = weight;
     entry_at(f, place)->change.tree = true;
-    entry_at(f, place)->below = weight - 1;
+}
+
+/* The volume cannot tell what the author had in a tree: others may have moved files through it. */
+static void list_removed(struct folding *f, uint32_t count, struct arena *arena)
+{
+    for (uint32_t place = count; place > 0; place--) {
+        uint32_t top = f->absorber[place - 1];
+        if (!top)
+            continue;
+        if (f->absorber[top - 1]) /* it comes later, and so leads to the top already */
+            top = f->absorber[place - 1] = f->absorber[top - 1];
+        struct apart_removed *removed = &entry_at(f, top)->change.removed;
+        if (!removed->inos)
+            removed->inos = ARENA_ARRAY(arena, uint64_t, f->weight[top - 1]);
+        INVARIANT(top > place && removed->count + 1 < f->weight[top - 1]);
+        removed->inos[removed->count++] = entry_at(f, place)->change.subject;
+    }
 }
 
 /* Has something else got the name since, which its removal there would take? */
@@ -642,17 +662,20 @@ static void finish(struct folding *f)
     free(f->next);
     free(f->next_removed);
     free(f->weight);
+    free(f->absorber);
 }
 
-void fold(struct entry *entries, uint32_t count)
+void fold(struct entry *entries, uint32_t count, struct arena *arena)
 {
     struct folding f = {.entries = entries,
                         .next = calloc(count + 1u, sizeof *f.next),
                         .next_removed = calloc(count + 1u, sizeof *f.next_removed),
-                        .weight = calloc(count + 1u, sizeof *f.weight)};
-    INVARIANT(f.next && f.next_removed && f.weight);
+                        .weight = calloc(count + 1u, sizeof *f.weight),
+                        .absorber = calloc(count + 1U, sizeof *f.absorber)};
+    INVARIANT(f.next && f.next_removed && f.weight && f.absorber);
     RB_INIT(&f.all);
     for (uint32_t place = 1; place <= count; place++)
         fold_one(&f, place);
+    list_removed(&f, count, arena);
     finish(&f);
 }

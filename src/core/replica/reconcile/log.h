@@ -27,7 +27,6 @@ enum err change_decode(struct bytes bytes, struct arena *arena, struct apart_cha
 struct entry {
     struct apart_change change;
     uint64_t source; /* the contents are those of this inode of the copy; 0: it has none */
-    uint32_t below;  /* names that it removes besides its own: AF4 */
     bool dropped;    /* by folding: nobody needs to hear of it */
     bool follows;    /* the next entry is a part of the same change */
 };
@@ -40,7 +39,8 @@ struct entry {
  *   AF4  `rm -r` is one removal for each directory, up to 1,000 names.
  *   AF5  What was made and then moved is made where it went.
  *   AF6  A write stays ahead of a link, so that the new name is one of its author's version. So
- *        does a save ahead of a change of attributes. */
-void fold(struct entry *entries, uint32_t count);
+ *        does a save ahead of a change of attributes.
+ * The lists `removed` are allocated in the arena. */
+void fold(struct entry *entries, uint32_t count, struct arena *arena);
 
 #endif

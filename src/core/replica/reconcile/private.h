@@ -181,8 +181,8 @@ enum err was_carried_off(struct replay *r, uint64_t dir, bool *yes);
 enum err remove_all_seen(struct replay *r, uint64_t dir);
 /* Lists what others have moved out of the directory, or out of one that they removed in it. */
 enum err list_all_escaped(struct replay *r, uint64_t dir);
-/* The directory stays: version_forsake, of those files. */
-enum err forsake_all_seen(struct replay *r, uint64_t dir);
+/* After a removal: version_forsake, of each file of change->removed that still has a name. */
+enum err forsake_removed(struct replay *r);
 
 /* --- contents.c --- */
 

@@ -106,6 +106,14 @@ static enum err find_own(struct replay *r, struct link *link)
     return err;
 }
 
+static bool was_in_tree(const struct replay *r, uint64_t ino)
+{
+    for (uint32_t i = 0; i < r->change->removed.count; i++)
+        if (r->change->removed.inos[i] == ino)
+            return true;
+    return false;
+}
+
 /* Of a file that has got a name since the author left: is this one that the author knows? */
 static enum err is_known_name(struct replay *r, const struct link *link, bool *yes)
 {
@@ -117,7 +125,7 @@ static enum err is_known_name(struct replay *r, const struct link *link, bool *y
         err = trace_get(r->ws, link->ino, TRACE_BORN, &born);
     if (err == OK)
         err = trace_each(r->ws, link->ino, TRACE_FROM, &moves);
-    *yes = err == OK && seen(r, &linked) && seen(r, &born);
+    *yes = err == OK && seen(r, &linked) && seen(r, &born) && was_in_tree(r, link->ino);
     for (uint32_t i = 0; *yes && i < moves.count; i++)
         *yes =
             seen(r, &moves.traces[i]) || moves.traces[i].ino != trace_name(&link->name, link->dir);
@@ -147,14 +155,12 @@ static enum err remove_entry(struct replay *r, uint64_t dir, const struct fs_ent
     bool kept;
     err = set_is_kept(r, &(struct link){dir, entry->name, entry->attr.ino}, &kept);
     if (err == OK && kept)
-        return is_dir ? forsake_all_seen(r, entry->attr.ino) : version_forsake(r, entry->attr.ino);
+        return OK;
     if (err == OK && is_dir)
         err = remove_all_seen(r, entry->attr.ino);
     if (err == OK)
         err = may_go(r, &(struct link){dir, entry->name, entry->attr.ino}, 1, &goes);
     struct fs_op op = {.code = is_dir ? FS_RMDIR : FS_UNLINK, .ino = dir, .name = entry->name};
-    if (err == OK && keeps_versions(r) && (!goes || !seen(r, &place)))
-        err = version_forsake(r, entry->attr.ino);
     if (err == OK && keeps_versions(r) && !goes && !is_dir)
         err = version_unmove(r, &(struct link){dir, entry->name, entry->attr.ino});
     return err == OK && goes ? act(r, &op) : err;
@@ -172,20 +178,13 @@ void want_entry(struct replay *r, uint64_t ino)
 static enum err list_escaped(struct replay *r, const struct trace *left)
 {
     struct whereabouts at = {.where = WHERE_GONE};
-    struct trace born, spared = {0};
-    struct inode inode = {0};
     INVARIANT(left->left == LEFT_MOVED && !seen(r, left));
-    enum err err = trace_get(r->ws, left->ino, TRACE_BORN, &born);
-    if (err == OK && seen(r, &born))
-        err = version_follow(r, &(struct link){left->dir, left->name, left->ino}, &at);
-    if (err != OK || at.where != WHERE_HERE)
-        return err;
-    list_put(r, &at.link, APART_KEPT, left->when);
-    err = trace_get(r->ws, left->ino, TRACE_SPARED, &spared);
-    if (err == OK && !saw_cause(r, &spared))
-        err = get_inode(r, at.link.ino, &inode);
-    bool has_other_name = inode_is_file(&inode) && inode.nlink > 1; /* for the author, too */
-    return err != OK || has_other_name ? err : version_forsake(r, left->ino);
+    if (!was_in_tree(r, left->ino)) /* others have only moved it through the directory */
+        return OK;
+    enum err err = version_follow(r, &(struct link){left->dir, left->name, left->ino}, &at);
+    if (err == OK && at.where == WHERE_HERE)
+        list_put(r, &at.link, APART_KEPT, left->when);
+    return err;
 }
 
 static enum err list_escaped_below(struct replay *r, uint64_t dir, uint32_t depth)
@@ -229,8 +228,6 @@ static enum err each_entry(struct replay *r, uint64_t dir,
             set_want(r, &(struct link){dir, list.entries[i].name, list.entries[i].attr.ino},
                      (list.entries[i].attr.mode & FS_TYPE) == FS_DIR);
             ws_want(r->ws, trace_key(list.entries[i].attr.ino, TRACE_SPARED));
-            ws_want(r->ws,
-                    trace_key(list.entries[i].attr.ino, TRACE_REROUTED | r->change->when.node));
         }
         r->levels++;
         for (uint32_t i = 0; err == OK && i < list.entry_count; i++) {
@@ -252,22 +249,22 @@ enum err remove_all_seen(struct replay *r, uint64_t dir)
     return err == OK ? list_all_escaped(r, dir) : err;
 }
 
-static enum err forsake_entry(struct replay *r, uint64_t dir, const struct fs_entry *entry)
+enum err forsake_removed(struct replay *r)
 {
-    struct trace place;
-    struct inode inode = {0};
-    (void)dir;
-    enum err err = trace_get(r->ws, entry->attr.ino, TRACE_PLACE, &place);
-    if (err == OK && seen(r, &place))
-        err = get_inode(r, entry->attr.ino, &inode);
-    if (err == OK && inode_is_dir(&inode))
-        return forsake_all_seen(r, inode.ino);
-    return err == OK && inode.nlink == 1 ? version_forsake(r, inode.ino) : err;
-}
-
-enum err forsake_all_seen(struct replay *r, uint64_t dir)
-{
-    return each_entry(r, dir, forsake_entry);
+    const struct apart_removed *removed = &r->change->removed;
+    enum err err = OK;
+    for (uint32_t i = 0; i < removed->count; i++) { /* all at once */
+        ws_want(r->ws, key_inode(removed->inos[i]));
+        ws_want(r->ws, trace_key(removed->inos[i], TRACE_REROUTED | r->change->when.node));
+    }
+    for (uint32_t i = 0; err == OK && i < removed->count; i++) {
+        struct inode inode = {};
+        err = get_inode(r, removed->inos[i], &inode);
+        if (err == OK && inode.nlink && !inode_is_dir(&inode))
+            err = version_forsake(r, inode.ino);
+        err = err == ERR_STALE ? OK : err;
+    }
+    return err;
 }
 
 static enum err bring_back_in(struct replay *r, uint64_t dir, const struct fs_entry *entry)

@@ -247,6 +247,8 @@ static enum err replay_one(struct replay *r, struct apart_change *change)
     if (err == OK && r->wrote && change->op.code == FS_WRITE && !is_legacy(r->apart))
         err = is_folded_save(r) ? version_forsake(r, r->named)
                                 : version_reroute(r, r->named, r->wrote);
+    if (err == OK && keeps_versions(r))
+        err = forsake_removed(r);
     if (err == OK && in_set)
         err = together_leave(r);
     if (err == OK && keeps_versions(r))

@@ -96,6 +96,12 @@ enum apart_ancestor {
     ANCESTOR_ITSELF,  /* this change makes that file */
 };
 
+/* The inodes that `rm -r` has removed below its directory. Each has lost its last name. */
+struct apart_removed {
+    uint64_t *inos;
+    uint32_t count;
+};
+
 /* One change, as its author made it: an operation of the file service that worked. `op.now` is
  * when. For FS_WRITE `contents` say what the file is to hold; ino2 and name2 may be a name of it.
  */
@@ -131,6 +137,7 @@ struct apart_change {
     uint64_t spare; /* two numbers for inodes, from here on: never used, of the author's own */
     const struct apart_versions *versions; /* or NULL */
     enum apart_ancestor ancestor;          /* WRITE, TMPFILE */
+    struct apart_removed removed;          /* with `tree` */
 };
 
 static inline uint64_t change_ancestor(const struct apart_change *change)

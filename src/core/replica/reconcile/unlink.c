@@ -336,8 +336,8 @@ static enum err remove_victim(struct replay *r, const struct victim *v,
         err = set_is_kept_above(r, link->dir, &carried);
     if (err == OK && !carried)
         err = set_is_kept(r, link, &carried);
-    if (err == OK && r->change->tree)
-        err = carried ? forsake_all_seen(r, link->ino) : remove_all_seen(r, link->ino);
+    if (err == OK && r->change->tree && !carried)
+        err = remove_all_seen(r, link->ino);
     if (err == OK)
         err = may_go(r, link, r->change->links, &goes);
     if (err == OK && !carried)
