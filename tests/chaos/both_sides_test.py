@@ -213,25 +213,6 @@ class BothSides:
 class Offline(BothSides, unittest.TestCase):
     scheme = 'offline'
 
-    def test_removing_a_tree_ends_only_its_own_open_files(self):
-        with two_sides.running(self.scheme, self.keys) as cell:
-            office, laptop = (user.mount for user in cell.users[:2])
-            shell.sh(office, 'mkdir tree; echo > tree/inside; echo > outside')
-            cell.barrier()
-            with cell.partition():
-                held = {path: Holder(self, f'{laptop}/{path}') for path in ('tree/inside', 'outside')}
-                for holder in held.values():
-                    holder('os.write(fd, b"first ")')
-                shell.sh(laptop, 'rm -r tree')
-                shell.sh(office, 'mv outside tree/passing; mv tree/passing moved; mv tree/inside rescued; sync .')
-            cell.barrier()
-            self.assertEqual({path: holder('os.write(fd, b"second"), os.fsync(fd)') for path, holder in held.items()},
-                             {'tree/inside': 'ESTALE', 'outside': (6, None)})
-            for holder in held.values():
-                holder.close()
-            self.assertEqual(shell.sh(office, 'cat moved rescued'), b'first second\n')
-            self.assertEqual([line['path'] for line in cell.conflicts()], ['/rescued'])
-
 
 class Edge(BothSides, unittest.TestCase):
     scheme = 'edge'

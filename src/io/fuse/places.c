@@ -10,8 +10,9 @@
  * attributes.
  *
  * Of a directory that is removed, or replaced by a rename, the kernel marks as dead, for good, the
- * one that it found when it looked up the name. Another machine may have put another directory in
- * its place since; then the one that lives on gets another number too.
+ * one that it found when it looked up the name. That directory may live on: another machine may
+ * have put another in its place since, or a merge may undo the removal. So it gets another number
+ * too, if it is found again.
  *
  * Definitions
  *   number   what the kernel calls an inode by (nodeid): the inode's own below PLACE_SHIFT, and how
@@ -156,8 +157,10 @@ void place_forsake(struct mount *mount, uint64_t ino)
 /* `attr`: what did; ino 0: nothing. */
 static void died(struct call *call, const struct fs_attr *attr)
 {
-    if (call->victim && call->victim != attr->ino)
+    if (call->victim)
         place_forsake(call->mount, call->victim);
+    if (S_ISDIR(attr->mode))
+        place_forsake(call->mount, attr->ino);
 }
 
 void place_renamed(struct call *call)
