@@ -20,7 +20,7 @@ if is_variable('pactfs')
     args: [files('reconcile.py'), '--pactfs', pactfs.full_path(), '--seed', '1', '--schemes', 'offline', '--count', '60', '--absence', 'long'])
   test('chaos_features', python, suite: ['chaos', 'heavy'], args: files('features_test.py'), depends: pactfs,
     env: environment({'PACTFS': pactfs.full_path()}), timeout: 400)
-  foreach name : ['after_merge', 'both_sides', 'guest_restart', 'moving_locks', 'isolated_primary', 'survival']
+  foreach name : ['after_merge', 'both_sides', 'guest_restart', 'moving_locks', 'isolated_primary', 'removals', 'survival']
     test('chaos_' + name, python, suite: 'chaos', args: files(name + '_test.py'), depends: pactfs,
       env: environment({'PACTFS': pactfs.full_path()}), timeout: 400)
   endforeach

@@ -19,6 +19,7 @@ struct known {
     uint64_t ino, is; /* is: it became another one */
     uint64_t source;  /* the inode of the copy that has its contents */
     uint32_t made, contents;
+    uint32_t unnamed; /* AF3: its making, after it has lost its last name */
     uint32_t early;   /* AF6: the last write before it got a further name */
     uint32_t first;   /* of the changes about it */
     uint32_t removed; /* as a directory: the last removal in it */
@@ -125,6 +126,10 @@ static void fold_contents(struct folding *f, uint32_t place)
     struct entry *entry = entry_at(f, place);
     struct known *known = know(f, entry->change.op.ino);
     entry->change.op.ino = known->ino;
+    if (known->unnamed) {
+        drop(f, place);
+        return;
+    }
     if (known->made) { /* of two files of one name the one that was written last keeps it */
         entry_at(f, known->made)->change.when = entry->change.when;
         if (known->contents)
@@ -165,6 +170,13 @@ static void finish_early(struct folding *f, const struct known *known)
     op->flags = last->flags;
     op->offset = last->offset;
     op->length = last->flags & FS_WRITE_APPEND ? 0 : last->length;
+}
+
+/* AF3: all changes about it have been dropped. */
+static void forget_making(struct known *known)
+{
+    known->unnamed = known->made;
+    known->made = known->contents = known->first = 0;
 }
 
 /* --- AF2 --- */
@@ -381,7 +393,7 @@ static bool file_vanishes(struct folding *f, struct known *known, uint32_t place
         else
             drop(f, at);
     }
-    known->made = known->contents = known->first = 0;
+    forget_making(known);
     return true;
 }
 
@@ -483,7 +495,7 @@ static bool vanishes(struct folding *f, struct known *known, uint32_t place)
     for (uint32_t at = known->first; at; at = f->next[at - 1])
         drop(f, at);
     drop(f, place);
-    known->made = known->contents = known->first = 0;
+    forget_making(known);
     return true;
 }
 
@@ -650,12 +662,31 @@ static void fold_one(struct folding *f, uint32_t place)
     }
 }
 
+/* AF3. A program may have the file open. If none has, its source is gone, and nothing is sent. */
+static void finish_unnamed(struct folding *f, const struct known *known)
+{
+    if (!known->unnamed)
+        return;
+    struct entry *entry = entry_at(f, known->unnamed);
+    struct fs_op *op = &entry->change.op;
+    if (op->code != FS_MKNOD || !is_file(&entry->change.after))
+        return;
+    *op = (struct fs_op){.code = FS_TMPFILE,
+                         .cred = op->cred,
+                         .now = op->now,
+                         .ino = FS_ROOT_INO, /* its directory may be gone */
+                         .new_ino = entry->source,
+                         .mode = entry->change.after.mode};
+    entry->dropped = false;
+}
+
 static void finish(struct folding *f)
 {
     struct known *known, *next;
     RB_FOREACH_SAFE(known, known_tree, &f->all, next)
     {
         finish_early(f, known);
+        finish_unnamed(f, known);
         RB_REMOVE(known_tree, &f->all, known);
         free(known);
     }

@@ -35,7 +35,8 @@ struct entry {
  *   AF1  What a file holds is told once: with its making, or else where it was written last.
  *   AF2  A file that was written anew and put in another one's place is that one, with new
  *        contents.
- *   AF3  What was made and removed again is not told.
+ *   AF3  What was made and removed again is not told. A file that is still open is made without
+ *        a name.
  *   AF4  `rm -r` is one removal for each directory, up to 1,000 names.
  *   AF5  What was made and then moved is made where it went.
  *   AF6  A write stays ahead of a link, so that the new name is one of its author's version. So

@@ -100,13 +100,17 @@ static enum err may_make(struct replay *r, struct link *link, bool *no)
 enum err replay_make_nameless(struct replay *r)
 {
     struct fs_op op = r->change->op;
-    enum err err = OK;
-    if (is_late(r))
-        op.ino = FS_ROOT_INO;
-    else
-        err = enter(r, &op.ino);
-    if (err == OK)
-        err = act_quietly(r, &op);
+    struct inode inode = {};
+    enum err err = get_inode(r, op.new_ino, &inode);
+    if (err == OK && inode.nlink)
+        return ERR_EXIST;
+    if (err == ERR_STALE) { /* else it was made earlier, and has only had a name in between */
+        if (is_late(r))
+            op.ino = FS_ROOT_INO;
+        err = is_late(r) ? OK : enter(r, &op.ino);
+        if (err == OK)
+            err = act_quietly(r, &op);
+    }
     if (err == OK && r->change->contents)
         err = write_contents(r, op.new_ino, r->change->contents);
     if (err == OK && r->change->ancestor == ANCESTOR_ITSELF) {
