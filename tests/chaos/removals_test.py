@@ -55,6 +55,34 @@ class Offline(Removals, unittest.TestCase):
             self.assertEqual(shell.sh(office, 'cat moved rescued'), b'first second\n')
             self.assertEqual([line['path'] for line in cell.conflicts()], ['/rescued'])
 
+    def test_a_replaced_file_never_reaches_its_replacement(self):
+        """The programs use their descriptors for the first time after the merge, and the mount's process has changed by then."""
+        saves = {'old': 'echo replacement > new; mv new old', 'young': 'echo replacement > new; mv new young',
+                 'vim': 'python3 -c "import os; os.rename(\'vim\', \'vim~\')"; echo replacement > vim; rm vim~'}
+        with two_sides.running(self.scheme) as cell:
+            office, laptop = (user.mount for user in cell.users[:2])
+            shell.sh(office, 'echo first > old; echo first > vim')
+            cell.barrier()
+            with cell.partition():
+                shell.sh(laptop, 'echo first > young')
+                held = {path: Holder(self, f'{laptop}/{path}') for path in saves}
+                for holder in held.values():
+                    holder('fd')
+                shell.sh(laptop, '; '.join(saves.values()))
+                saved = {path: Holder(self, f'{laptop}/{path}') for path in saves}
+                for holder in saved.values():
+                    holder('os.pread(fd, 1, 0)')
+                cell.command(cell.laptop, 'handover', laptop)
+            cell.barrier()
+            for path in saves:
+                with self.subTest(path):
+                    self.assertEqual((held[path]('os.pread(fd, 99, 0)'), held[path]('os.write(fd, b"###")')), ('ESTALE', 'ESTALE'))
+                    self.assertEqual(saved[path]('os.pwrite(fd, b"R", 0), os.fsync(fd)'), (1, None))
+                    self.assertEqual(shell.sh(office, f'cat {path}'), b'Replacement\n')
+                    self.assertEqual(shell.sh(laptop, f'echo more >> {path}; cat {path}'), b'Replacement\nmore\n')
+            for holder in (*held.values(), *saved.values()):
+                holder.close()
+
     def test_a_temporary_file_stays_open(self):
         sizes = {'small': 5, 'scratch/large': 3_000_000, 'saved': 7}
         with two_sides.running(self.scheme) as cell:

@@ -4,7 +4,8 @@
  *
  * Where that can happen, the answer to a read, write or truncation has a token that names the
  * version, and the inode that has it. Whoever holds the file open uses that inode from then on, and
- * shows the token with its next request.
+ * shows the token with its next request. On an offline client, the answer to a removal or rename
+ * has a token too, for the file that has lost its last name: a save may later reuse that inode.
  */
 #ifndef PACTFS_REPLICA_OPEN_VERSION_H
 #define PACTFS_REPLICA_OPEN_VERSION_H

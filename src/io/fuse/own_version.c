@@ -21,6 +21,8 @@
  *   OV4  The kernel keeps neither names nor attributes of a followed file or its version.
  *   OV5  Linux has one size and one page cache for each of its inodes. So a file that is found to
  *        have moved keeps the kernel's inode, and later opens get another (places.c).
+ *   OV6  An open file that has used no version gets one when this mount takes its last name. Else
+ *        it would reach the file that has replaced it, if a merge puts that into the same inode.
  */
 #include "io/fuse/own_version.h"
 
@@ -212,11 +214,29 @@ void own_version_follow(struct call *call, const struct fuse_file_info *fi)
         open_version_show(op, opened->version); /* OV1 */
 }
 
+/* OV6 */
+static void note_unnamed(struct mount *mount, struct open_version told)
+{
+    for (struct opened *one = first_followed(mount, told.ino); one && one->ino == told.ino;
+         one = RB_NEXT(followed_files, NULL, one)) {
+        if (one->version.ino)
+            continue;
+        note_version(mount, one, told);
+        resume_touch_opened(mount, one);
+    }
+}
+
 void own_version_answered(struct call *call)
 {
     struct mount *mount = call->mount;
     const struct open_version told = call->request.result.version;
-    if (!call->follows || call->request.err != OK || !told.ino || call->answered)
+    if (call->request.err != OK || !told.ino || !follows_versions(mount))
+        return;
+    if (!mount->versions.uses) /* OV6 needs every open file from now on */
+        mount->versions.uses = 1;
+    if (call->request.op.code == FS_UNLINK || call->request.op.code == FS_RENAME)
+        note_unnamed(mount, told);
+    if (!call->follows || call->answered)
         return;
     bool uses = call->request.op.code != FS_GETATTR; /* and so holds the file open */
     struct opened *opened =

@@ -22,7 +22,7 @@ struct own_versions {
     LIST_HEAD(moved_files, opened) moved;
     LIST_HEAD(connections, connection) connections; /* databases.c */
     uint64_t connected;                             /* connections, so far */
-    uint64_t uses; /* of followed files, so far; 0: the volume has named no version yet */
+    uint64_t uses; /* counts the uses of followed files; 0: the volume has named no version yet */
 };
 
 /* Before the request in mount->current is dispatched. If it is about an open file, it names the

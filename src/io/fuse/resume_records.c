@@ -144,6 +144,12 @@ static bool describe(struct mount *mount, const struct opened *opened)
                               record.data_version != old.data_version));
 }
 
+void resume_touch_opened(struct mount *mount, const struct opened *opened)
+{
+    if (mount->resumable.ledger)
+        describe(mount, opened);
+}
+
 /* RR3. `file` 0: the request has named none. */
 static void describe_used(struct mount *mount, uint64_t nodeid, uint64_t file)
 {

@@ -110,6 +110,9 @@ void resume_begin(struct mount *mount);
 void resume_free(struct mount *mount);
 /* The inode's note has changed, without a new reference. */
 void resume_touch(struct mount *mount, uint64_t ino);
+/* The open file has changed, through a request that does not name it. */
+struct opened;
+void resume_touch_opened(struct mount *mount, const struct opened *opened);
 /* The locker's record ends with the reply to this call, which gives back its locks. */
 void resume_end_locker(const struct call *call, uint32_t locker);
 /* The request in mount->current is about to be dispatched. */

@@ -69,9 +69,19 @@ bool open_follow(struct apart_agent *a, struct request *request)
     return a->executor.ops->execute(&a->executor, &q->request) && go_on(q);
 }
 
+/* The file whose last name the request has taken, or 0. */
+static uint64_t unnamed_by(const struct request *request)
+{
+    const enum fs_code code = request->op.code;
+    const struct fs_attr *file = code == FS_RENAME ? &request->result.attr2 : &request->result.attr;
+    return (code == FS_RENAME || code == FS_UNLINK) && !file->nlink ? file->ino : 0;
+}
+
 void open_tell(const struct apart_agent *a, struct request *request)
 {
-    if (request->err == OK && !request->op.txn && open_version_routes(&request->op))
-        request->result.version =
-            (struct open_version){request->op.ino, {a->returned, a->kept.number}};
+    if (request->err != OK || request->op.txn)
+        return;
+    const uint64_t ino = open_version_routes(&request->op) ? request->op.ino : unnamed_by(request);
+    if (ino)
+        request->result.version = (struct open_version){ino, {a->returned, a->kept.number}};
 }

@@ -225,6 +225,13 @@ static enum err note_machine(struct replay *r)
     return err;
 }
 
+/* An offline client has made the file and replaced it by a save, which now has its inode. */
+static bool makes_saved_file(const struct apart_change *change)
+{
+    return !change->past && change->op.code == FS_MKNOD && change->subject &&
+           change->subject != change->op.new_ino;
+}
+
 static enum err replay_one(struct replay *r, struct apart_change *change)
 {
     enum err err = note_machine(r);
@@ -247,6 +254,8 @@ static enum err replay_one(struct replay *r, struct apart_change *change)
     if (err == OK && r->wrote && change->op.code == FS_WRITE && !is_legacy(r->apart))
         err = is_folded_save(r) ? version_forsake(r, r->named)
                                 : version_reroute(r, r->named, r->wrote);
+    if (err == OK && makes_saved_file(change))
+        err = version_forsake(r, change->op.new_ino);
     if (err == OK && keeps_versions(r))
         err = forsake_removed(r);
     if (err == OK && in_set)
