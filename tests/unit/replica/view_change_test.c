@@ -452,6 +452,33 @@ static void primary_of_too_few_reads_only_with_the_registry(void **state)
     assert_true(answers_a_read(m, 2));
 }
 
+static bool has_committed_all(const struct manager *m)
+{
+    struct rm_status status;
+    rm_status(m->manager, &status);
+    return stamp_equal(status.committed, store_last_stamp(m->store));
+}
+
+/* CM3 of commit.c */
+static void primary_of_too_few_commits_only_with_the_registry(void **state)
+{
+    struct manager *m = *state;
+    const struct asked change = make_directory();
+    m->contract.least = 2;
+    rm_follow(m->manager, &m->contract);
+    manager_pass(m, FAILOVER);
+    m->takes[2] = false;
+    manager_ask(m, &change);
+    manager_pass(m, HEARTBEAT);
+    m->away = true;
+    manager_view(m, m->view.number + 1, SELF, 1U << SELF);
+    manager_pass(m, FAILOVER);
+    assert_false(has_committed_all(m));
+    m->away = false;
+    manager_pass(m, FAILOVER);
+    assert_true(has_committed_all(m));
+}
+
 /* --- leases: HZ2 of clients/lease_horizon.h --- */
 
 static void hand_over_waits_for_inherited_leases(void **state)
@@ -661,6 +688,7 @@ int view_change_run(void)
         TEST(deposed_primary_ends_no_fence),
         TEST(fenced_member_gives_no_records_of_an_earlier_term),
         TEST(primary_of_too_few_reads_only_with_the_registry),
+        TEST(primary_of_too_few_commits_only_with_the_registry),
         TEST(fenced_candidate_asks_the_members_again),
         TEST(fenced_backup_waits_out_the_lease_of_its_clone),
         TEST(fenced_candidate_waits_out_the_lease_of_its_clone),

@@ -6,6 +6,8 @@
  *   CM1  The commit point is the last record that every replica holds which counts (progress.h,
  *        PG2): on its disk, or in memory (durability.c, M1). It never goes back within a term.
  *   CM2  A hoard is sent a committed record before any client gets an answer that rests on it.
+ *   CM3  In a view that can be replaced unasked (primary.c, L10), the commit point advances only
+ *        under the registry's lease. No member would refuse the records of a replaced primary.
  */
 #include "core/replica/primary_backup/private.h"
 
@@ -52,7 +54,7 @@ static void settle(struct primary *p, struct log_pos committed)
 void commit_advance(struct primary *p)
 {
     struct log_pos committed, stable;
-    if (!is_primary(p))
+    if (!is_primary(p) || !lease_of_registry_held(p)) /* CM3 */
         return;
     for (struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
         if (peer->witness) /* a disk may have more */

@@ -16,6 +16,11 @@ static uint64_t registry_lease_left(const struct primary *p)
     return p->proposal.confirmed_at && now < end ? end - now : 0;
 }
 
+bool lease_of_registry_held(const struct primary *p)
+{
+    return registry_lease_left(p) > 0;
+}
+
 /* L3: for how long the member's answer keeps it from becoming a candidate. */
 static uint64_t member_lease_left(const struct primary *p, const struct peer *peer)
 {

@@ -71,7 +71,7 @@ static void read_done(struct registry_read *read)
         if (view.number == p->group.view.number)
             p->proposal.confirmed_at = p->proposal.read_at;
         if (is_primary(p) && view_is_replaceable(p))
-            clients_release(p->clients);
+            commit_advance(p);
     }
     delay_next_try(p);
     if (read->err == OK && is_primary(p))

@@ -88,6 +88,8 @@ void commit_count_all(const struct primary *p, struct log_pos *committed, struct
 
 /* lease.c */
 bool lease_held(const struct primary *p);
+/* L10. True also in a view that needs no such lease. */
+bool lease_of_registry_held(const struct primary *p);
 bool lease_serves(const struct primary *p);
 /* For how long it lasts whatever happens; 0 also when the disk here is slow: it may be resigned. */
 uint64_t lease_left(const struct primary *p);
