@@ -171,6 +171,43 @@ static void last_backup_takes_over_after_a_crash(void **state)
     assert_int_equal(m->view.primary, SELF);
 }
 
+/* Node 3 has left the view, and the last backup falls silent. Clients are still heard. */
+static void lose_the_last_backup(struct manager *m, bool outsider_answers)
+{
+    m->alive[3] = false;
+    manager_pass(m, FAILOVER);
+    assert_int_equal(m->view.count, 2);
+    m->alive[2] = false;
+    m->alive[3] = outsider_answers;
+    manager_forget(m);
+    for (uint32_t i = 0; i < 7; i++) {
+        struct message where = {.kind = MESSAGE_WHERE};
+        manager_give(m, AGENT, &where);
+        manager_pass(m, FAILOVER / 8);
+    }
+}
+
+/* FD4: a view of itself alone would leave out two replicas that could take writes. */
+static void mute_primary_steps_down_for_its_last_backup(void **state)
+{
+    struct manager *m = *state;
+    lose_the_last_backup(m, false);
+    assert_false(status_of(m).leads);
+    assert_int_equal(m->view.count, 2);
+    assert_non_null(manager_got(m, 2, MESSAGE_RESIGN));
+    manager_pass(m, 2 * FAILOVER); /* they were dead after all */
+    assert_true(status_of(m).serves);
+}
+
+static void primary_that_an_outsider_answers_stays(void **state)
+{
+    struct manager *m = *state;
+    lose_the_last_backup(m, true);
+    assert_true(status_of(m).leads);
+    assert_false(view_has(&m->view, 2));
+    assert_null(manager_got(m, 2, MESSAGE_RESIGN));
+}
+
 /* It has all records, and is heard. */
 static void deaf_replica_does_not_join(void **state)
 {
@@ -332,6 +369,8 @@ int sick_member_run(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(deaf_primary_steps_down),
+        TEST(mute_primary_steps_down_for_its_last_backup),
+        TEST(primary_that_an_outsider_answers_stays),
         TEST(primary_that_hears_clients_comes_back_soon),
         TEST(primary_without_registry_stays),
         TEST(deaf_backup_outwaits_any_margin),

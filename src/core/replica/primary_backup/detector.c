@@ -9,8 +9,9 @@
  *   FD2  A peer whose connection broke gets no margin: a crash is detected as fast under load.
  *   FD3  Time during which this process did not read its messages counts against no client.
  *   FD4  A primary steps down instead of removing silent members when it hears nobody at all, or
- *        when the silent ones are `least` and the rest is not. It does so only while the registry
- *        answers: without one, nobody could succeed it.
+ *        when the silent ones are `least` and the rest is not. Replicas outside the view count as
+ *        silent unless they answer its heartbeats: they could join another primary's view. It steps
+ *        down only while the registry answers: without one, nobody could succeed it.
  *   FD5  After that it is a candidate only when the others have had time to form a view: after
  *        one timeout at most if it hears somebody, else after ALONE times `failover`.
  *   FD6  A backup waits for the primary at least as long as the primary does for it: heartbeats
@@ -135,6 +136,16 @@ static bool has_crashed(const struct peer *peer, uint64_t lately)
     return peer->lost && peer->lost <= peer->heard + lately;
 }
 
+/* FD4. One that only asks to join may not hear this node. */
+static uint32_t silent_outsiders(const struct primary *p, uint64_t lately)
+{
+    uint32_t known = p->group.view.count;
+    for (const struct peer *peer = p->peers; peer < p->peers + p->peer_count; peer++)
+        known += !view_has(&p->group.view, peer->node) && !is_guest(peer->node) &&
+                 silence_since(p, progress_of(p, peer)->lease) <= lately;
+    return p->contract.replicas > known ? p->contract.replicas - known : 0;
+}
+
 /* FD4. A member that has resigned or crashed will not take over. */
 static bool others_may_do_better(const struct primary *p)
 {
@@ -150,8 +161,8 @@ static bool others_may_do_better(const struct primary *p)
         else
             heard++;
     }
-    return silent > 0 &&
-           (hears_nobody(p) || (silent >= p->contract.least && heard < p->contract.least));
+    const bool are_enough = silent + silent_outsiders(p, lately) >= p->contract.least;
+    return silent > 0 && (hears_nobody(p) || (are_enough && heard < p->contract.least));
 }
 
 bool detector_steps_down(struct primary *p)
