@@ -94,7 +94,7 @@ fuzz: ## the decoders under libFuzzer, FUZZ_SECONDS each (default 60)
 sim: all ## search for new faults of strong, for MINUTES (default 10); SIM=--help lists the other subjects
 	@scripts/search $(MINUTES:%=--minutes %) $(SIM)
 
-planted: ## measure the search: the processor time in which it finds each planted fault
+planted: ## measure the search: the number of runs in which it finds each planted fault
 	@scripts/deps build test
 	@scripts/build $(BUILD) tests/sim/pactfs-instrumented
 	@tests/sim/planted.py $(BUILD)/tests/sim/pactfs-instrumented $(PLANTED)
