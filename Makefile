@@ -45,7 +45,7 @@ test-machines: ## a real guest that is suspended, paused and reset, and 60 power
 
 chaos: all ## real cells of every preset under faults, then outages, transactions, jobs, watchers, standbys and accidents; CHAOS=--help lists the options
 	@scripts/deps build test all $(if $(CHAOS),,chaos)
-	@tests/chaos/chaos.py --pactfs $(PACTFS) $(CHAOS)
+	@tests/chaos/chaos.py --pactfs $(PACTFS) --logs $(BUILD)/chaos-logs $(CHAOS)
 	@$(if $(CHAOS),,tests/chaos/outages.py --pactfs $(PACTFS))
 	@$(if $(CHAOS),,PACTFS=$(CURDIR)/$(PACTFS) tests/chaos/transactions.py)
 	@$(if $(CHAOS),,tests/chaos/jobs.py --pactfs $(PACTFS))
